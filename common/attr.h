@@ -9,11 +9,7 @@
 #define PRINTF_LIKE(format_index, first_argument) __attribute__((format(printf, format_index, first_argument)))
 
 /* The release build zeroes all local variables. This spares a large one, of which a request usually fills and reads a small part. */
-#if defined(__GNUC__) && __GNUC__ >= 12
 #define NOT_ZEROED __attribute__((uninitialized))
-#else
-#define NOT_ZEROED
-#endif
 
 /* The struct that holds `member` at `pointer`; the member's type is checked. */
 #define CONTAINER_OF(pointer, type, member) ((type *)(void *)((char *)(1 ? (pointer) : &((type *)0)->member) - offsetof(type, member)))

@@ -5,20 +5,21 @@
 #include "common/attr.h"
 
 #include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdint.h>
 
-NODISCARD static inline bool checked_add_size(size_t a, size_t b, size_t *out) { return !__builtin_add_overflow(a, b, out); }
-NODISCARD static inline bool checked_mul_size(size_t a, size_t b, size_t *out) { return !__builtin_mul_overflow(a, b, out); }
-NODISCARD static inline bool checked_add_i64(int64_t a, int64_t b, int64_t *out) { return !__builtin_add_overflow(a, b, out); }
-NODISCARD static inline bool checked_mul_i64(int64_t a, int64_t b, int64_t *out) { return !__builtin_mul_overflow(a, b, out); }
-NODISCARD static inline bool checked_narrow_i32(int64_t a, int32_t *out) { return !__builtin_add_overflow(a, (int64_t)0, out); }
+NODISCARD static inline bool checked_add_size(size_t a, size_t b, size_t *out) { return !ckd_add(out, a, b); }
+NODISCARD static inline bool checked_mul_size(size_t a, size_t b, size_t *out) { return !ckd_mul(out, a, b); }
+NODISCARD static inline bool checked_add_i64(int64_t a, int64_t b, int64_t *out) { return !ckd_add(out, a, b); }
+NODISCARD static inline bool checked_mul_i64(int64_t a, int64_t b, int64_t *out) { return !ckd_mul(out, a, b); }
+NODISCARD static inline bool checked_narrow_i32(int64_t a, int32_t *out) { return !ckd_add(out, a, 0); }
 
 /* a + b, or INT64_MAX when that does not fit: for deadlines. */
 static inline int64_t saturating_add_i64(int64_t a, int64_t b)
 {
     int64_t sum = 0;
-    if (!__builtin_add_overflow(a, b, &sum)) return sum;
+    if (!ckd_add(&sum, a, b)) return sum;
     return b > 0 ? INT64_MAX : INT64_MIN;
 }
 

@@ -92,24 +92,24 @@ enum env_open_flags {
 static inline uint8_t *env_first_block(struct buf *buf) { return buf->data + (0 - (uintptr_t)buf->data) % ENV_BLOCK; }
 
 /* One reference. */
-NODISCARD enum err env_open(struct env *env, const char *path, unsigned flags, struct env_file **out);
+enum err env_open(struct env *env, const char *path, unsigned flags, struct env_file **out);
 struct env_file *env_file_ref(struct env_file *file); /* any thread */
 void env_file_unref(struct env_file *file);           /* any thread; the last one closes */
-NODISCARD enum err env_file_size(struct env_file *file, int64_t *size);
+enum err env_file_size(struct env_file *file, int64_t *size);
 /* The time of the last change of the file, as the wall clock showed it then. */
-NODISCARD enum err env_file_changed_ms(struct env_file *file, int64_t *changed_ms);
+enum err env_file_changed_ms(struct env_file *file, int64_t *changed_ms);
 
 /* Writes all the slices one after the other at `position`, or fails: ERR_NO_SPACE (part of it may be in the file) or ERR_IO.
  * Goes to the page cache: durable only after a commit. */
-NODISCARD enum err env_pwritev(struct env *env, struct env_file *file, const struct slice *slices, size_t count, int64_t position);
-NODISCARD enum err env_truncate(struct env *env, struct env_file *file, int64_t size);
+enum err env_pwritev(struct env *env, struct env_file *file, const struct slice *slices, size_t count, int64_t position);
+enum err env_truncate(struct env *env, struct env_file *file, int64_t size);
 /* Reserves space without changing the size. Returns ERR_OK on a file system that cannot do that. */
-NODISCARD enum err env_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size);
+enum err env_allocate(struct env *env, struct env_file *file, int64_t position, int64_t size);
 /* Reads up to `size` bytes without waiting for a disk; *got < size only at the end of the file. ERR_AGAIN: the bytes are not in memory. On
  * a file system that cannot tell what is in memory, this waits for the disk. */
-NODISCARD enum err env_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
+enum err env_pread_now(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 /* The same, waiting for the disk: start-up, recovery, chores and tools only. */
-NODISCARD enum err env_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
+enum err env_pread_wait(struct env *env, struct env_file *file, void *into, size_t size, int64_t position, size_t *got);
 
 /* Makes the next reads of the file come from the disk. Recovery calls it before it reads, for this reason: after a failed flush Linux marks
  * the pages clean and keeps their new content. The next process reads that content, and no flush reports the error again. Without this call
@@ -118,24 +118,23 @@ NODISCARD enum err env_pread_wait(struct env *env, struct env_file *file, void *
  * Waits until all dirty pages are written (ERR_IO: that failed), then drops the cached pages of the file: for start-up and recovery only.
  * ERR_OK promises nothing on a file system that does not use Linux's page cache (ZFS) or has no disk (tmpfs), nor for pages that another
  * process maps or reads at this moment. */
-NODISCARD enum err env_drop_cache(struct env *env, struct env_file *file);
+enum err env_drop_cache(struct env *env, struct env_file *file);
 /* The same for the bytes from `position` on. */
-NODISCARD enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t position);
+enum err env_drop_cache_from(struct env *env, struct env_file *file, int64_t position);
 
-NODISCARD enum err env_rename(struct env *env, const char *from, const char *to);
-NODISCARD enum err env_link(struct env *env, const char *from, const char *to); /* gives a file a second name */
-NODISCARD enum err env_unlink(struct env *env, const char *path);
-NODISCARD enum err env_mkdir(struct env *env, const char *path); /* with missing parents; an existing directory is ok */
+enum err env_rename(struct env *env, const char *from, const char *to);
+enum err env_link(struct env *env, const char *from, const char *to); /* gives a file a second name */
+enum err env_unlink(struct env *env, const char *path);
+enum err env_mkdir(struct env *env, const char *path); /* with missing parents; an existing directory is ok */
 /* The same, and makes its name and those of its parents durable. Waits for the disk: for start-up only. */
-NODISCARD enum err env_mkdir_durable(struct env *env, const char *path);
-NODISCARD enum err env_rmdir(struct env *env, const char *path);
+enum err env_mkdir_durable(struct env *env, const char *path);
+enum err env_rmdir(struct env *env, const char *path);
 /* Calls `each` for every entry but "." and "..", in byte order of the names. The name lives only during the call. */
-NODISCARD enum err env_list(struct env *env, const char *path, void (*each)(void *context, const char *name, bool is_directory),
-                            void *context);
+enum err env_list(struct env *env, const char *path, void (*each)(void *context, const char *name, bool is_directory), void *context);
 /* Free and total bytes of the file system. */
-NODISCARD enum err env_space(struct env *env, const char *path, int64_t *free_bytes, int64_t *total_bytes);
+enum err env_space(struct env *env, const char *path, int64_t *free_bytes, int64_t *total_bytes);
 /* Locks the file until the process ends. ERR_IN_USE when another process has locked it. */
-NODISCARD enum err env_lock_file(struct env *env, const char *path);
+enum err env_lock_file(struct env *env, const char *path);
 
 /* ---- files, later -------------------------------------------------------------------------------------------------- */
 
@@ -152,8 +151,8 @@ void env_pread(struct env *env, struct env_op *op, struct env_file *file, void *
 void env_commit(struct env *env, struct env_op *op, struct env_file *const *files, size_t file_count, const char *const *directories,
                 size_t directory_count);
 /* The same, but waits for the disk: for start-up and shutdown only. */
-NODISCARD enum err env_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
-                                   size_t directory_count);
+enum err env_commit_wait(struct env *env, struct env_file *const *files, size_t file_count, const char *const *directories,
+                         size_t directory_count);
 
 /* Whether env_write_at_commit() suits the file: its file system has direct I/O, and never lacks space that env_allocate() has reserved. */
 bool env_can_write_direct(struct env_file *file);
@@ -210,8 +209,7 @@ struct env_handover {
 /* Only inside `accepted`, in place of setting a handler. Afterwards the stream is gone for this loop. */
 void env_stream_hand_over(struct env_stream *stream, struct env *target, struct env_handover *handover);
 /* Port 0: the system chooses one. `host` is an address, a name, or "" for all interfaces. */
-NODISCARD enum err env_listen(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user,
-                              struct env_listener **out);
+enum err env_listen(struct env *env, const char *host, uint16_t port, env_accept_fn accepted, void *user, struct env_listener **out);
 uint16_t env_listener_port(const struct env_listener *listener);
 void env_listener_close(struct env *env, struct env_listener *listener);
 /* A paused listener accepts no connections: new ones wait in the system's queue. */
@@ -244,12 +242,11 @@ const char *env_stream_peer(const struct env_stream *stream);
 /* ---- TLS and downloads ---------------------------------------------------------------------------------------------- */
 
 /* Reads the keys and certificates, which waits for the disk. From then on their files are read again when they change. */
-NODISCARD enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out,
-                                  char reason[static TLS_REASON_MAX]);
+enum err env_tls_create(struct env *env, const struct tls_options *options, struct env_tls **out, char reason[static TLS_REASON_MAX]);
 /* New connections get these options; open ones go on. With `is_trial` nothing changes. After an error the keys stay as they
  * were until the files can be used, but a server no longer lets clients in by a truststore that the options have replaced. */
-NODISCARD enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
-                                  char reason[static TLS_REASON_MAX]);
+enum err env_tls_update(struct env *env, struct env_tls *tls, const struct tls_options *options, bool is_trial,
+                        char reason[static TLS_REASON_MAX]);
 /* When the own certificate expires, in seconds since 1970; 0: there is none. */
 int64_t env_tls_expiry_s(struct env *env, const struct env_tls *tls);
 void env_tls_destroy(struct env *env, struct env_tls *tls);

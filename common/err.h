@@ -2,7 +2,7 @@
 #ifndef SKIFF_COMMON_ERR_H
 #define SKIFF_COMMON_ERR_H
 
-enum err {
+enum [[nodiscard]] err {
 #define ERR(name, text) ERR_##name,
 #include "common/err.def"
 #undef ERR

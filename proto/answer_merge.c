@@ -8,7 +8,7 @@
 enum answer_rank { RANK_NOT_HERE, RANK_NOT_KNOWN, RANK_REFUSED, RANK_SERVED };
 
 /* A server that has not heard of a topic yet must not outrank one that has it. */
-static enum answer_rank rank_of_error(int16_t error)
+static enum answer_rank rank_of_error(enum kafka_error error)
 {
     if (error == KAFKA_NONE) return RANK_SERVED;
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_NOT_COORDINATOR || error == KAFKA_REPLICA_NOT_AVAILABLE)
@@ -19,7 +19,7 @@ static enum answer_rank rank_of_error(int16_t error)
 static enum answer_rank rank_of_entry(const struct schema_layout *layout, const uint8_t *entry)
 {
     const struct schema_op *ops = &schema_ops[layout->op_first];
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (size_t i = 0; i < layout->present; i++)
         if (ops[i].flags & SCHEMA_ERROR) memcpy(&error, entry + ops[i].offset, sizeof error);
     return rank_of_error(error);

@@ -34,12 +34,12 @@ size_t codec_struct_size(enum kmsg kmsg);
 size_t codec_decode_budget(size_t wire_size);
 /* Reads one message, and leaves the reader behind it. `message` is the struct of `kmsg`, which must have this version. Fields that the
  * version does not have get their defaults. ERR_CORRUPT: malformed; ERR_LIMIT: the message needs more than the arena's limit. */
-NODISCARD enum err codec_decode(enum kmsg kmsg, int16_t version, struct reader *r, struct arena *arena, void *message);
+enum err codec_decode(enum kmsg kmsg, int16_t version, struct reader *r, struct arena *arena, void *message);
 /* The same, but further bytes behind the message are ERR_CORRUPT. */
-NODISCARD enum err codec_decode_exact(enum kmsg kmsg, int16_t version, struct slice bytes, struct arena *arena, void *message);
+enum err codec_decode_exact(enum kmsg kmsg, int16_t version, struct slice bytes, struct arena *arena, void *message);
 /* The same for a client's request: ignores further bytes behind the message, as Kafka does. librdkafka 2.x leaves three zero bytes behind a
  * Metadata request for all topics. */
-NODISCARD enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct slice bytes, struct arena *arena, void *message);
+enum err codec_decode_request(enum kmsg kmsg, int16_t version, struct slice bytes, struct arena *arena, void *message);
 /* What a request may contain. Decoding stops where it passes a limit. */
 struct decode_limits {
     size_t entries;     /* of all lists, but those of single bytes */
@@ -50,8 +50,8 @@ struct decode_limits {
     bool has_too_many_entries, has_too_many_bytes;
 };
 /* As codec_decode_request(). After ERR_LIMIT the message has the entries that were read, and later fields are zero or null. */
-NODISCARD enum err codec_decode_limited(enum kmsg kmsg, int16_t version, struct slice bytes, struct decode_limits *limits,
-                                        struct arena *arena, void *message);
+enum err codec_decode_limited(enum kmsg kmsg, int16_t version, struct slice bytes, struct decode_limits *limits, struct arena *arena,
+                              void *message);
 
 /* Finds an int32 field by its name, only in the message itself, not in inner structs. NULL: the version has no such field. */
 int32_t *codec_find_i32(enum kmsg kmsg, int16_t version, void *message, const char *name);
@@ -84,21 +84,21 @@ void codec_set_defaults(enum kmsg kmsg, void *message);
  *
  * ERR_LIMIT: a string is longer than 32767 bytes, the message has more than ANSWER_BYTES_MAX without its records, or more than 2 GiB in
  * all. */
-NODISCARD enum err codec_encode(enum kmsg kmsg, int16_t version, const void *message, struct writer *w);
+enum err codec_encode(enum kmsg kmsg, int16_t version, const void *message, struct writer *w);
 /* Encodes the answer to a request of that API and version. Like codec_encode(), but replaces all error codes that the version does not know
  * by older ones (kafka_error_for()). */
-NODISCARD enum err codec_encode_answer(int16_t api_key, int16_t api_version, const void *response, struct writer *w);
+enum err codec_encode_answer(int16_t api_key, int16_t api_version, const void *response, struct writer *w);
 /* Called for a field of type `records` that was left out of the output. Its bytes belong in front of output byte `position`, counted from
  * the writer's start. The codec never reads what records.p points to, so that may be any non-NULL pointer that the caller can recognise. */
 typedef void codec_records_fn(void *context, size_t position, struct slice records);
 /* Leaves out all records that are not empty, and calls `on_records` for each field in order. With `on_records` NULL they are copied.
  * *records_bytes (may be NULL) is the size of all records. */
-NODISCARD enum err codec_encode_pieces(enum kmsg kmsg, int16_t version, const void *message, struct writer *w, codec_records_fn *on_records,
-                                       void *context, size_t *records_bytes);
+enum err codec_encode_pieces(enum kmsg kmsg, int16_t version, const void *message, struct writer *w, codec_records_fn *on_records,
+                             void *context, size_t *records_bytes);
 /* The same for an answer. */
-NODISCARD enum err codec_encode_answer_pieces(int16_t api_key, int16_t api_version, const void *response, struct writer *w,
-                                              codec_records_fn *on_records, void *context);
+enum err codec_encode_answer_pieces(int16_t api_key, int16_t api_version, const void *response, struct writer *w,
+                                    codec_records_fn *on_records, void *context);
 /* The number of bytes that codec_encode() would write, with all records. */
-NODISCARD enum err codec_size(enum kmsg kmsg, int16_t version, const void *message, size_t *size);
+enum err codec_size(enum kmsg kmsg, int16_t version, const void *message, size_t *size);
 
 #endif

@@ -125,7 +125,7 @@ static ALWAYS_INLINE void hot_put_number(struct hot_writer *w, int64_t value, si
     w->size += size;
 }
 
-static ALWAYS_INLINE void hot_put_error(struct hot_writer *w, int16_t error)
+static ALWAYS_INLINE void hot_put_error(struct hot_writer *w, enum kafka_error error)
 {
     const struct encoder *e = w->encoder;
     hot_put_number(w, !w->is_measuring && error && e->is_answer ? kafka_error_for(e->api_key, e->api_version, error) : error, 2);

@@ -28,16 +28,16 @@ enum {
 };
 _Static_assert(ARRAY_COUNT(texts) == LINE_COUNT, "error codes without gaps or doubles");
 
-static const struct error_text *error_text_of(int16_t code)
+static const struct error_text *error_text_of(enum kafka_error code)
 {
     static const struct error_text unknown = {"UNKNOWN_ERROR_CODE", "An error code that this version does not know.", false};
     int index = code - CODE_MIN;
     return index >= 0 && index < TEXT_COUNT ? &texts[index] : &unknown;
 }
 
-const char *kafka_error_name(int16_t code) { return error_text_of(code)->name; }
-const char *kafka_error_message(int16_t code) { return error_text_of(code)->message; }
-bool kafka_error_is_retriable(int16_t code) { return error_text_of(code)->is_retriable; }
+const char *kafka_error_name(enum kafka_error code) { return error_text_of(code)->name; }
+const char *kafka_error_message(enum kafka_error code) { return error_text_of(code)->message; }
+bool kafka_error_is_retriable(enum kafka_error code) { return error_text_of(code)->is_retriable; }
 
 /* ---- errors that older versions do not know ---------------------------------------------------------------------- */
 
@@ -52,7 +52,7 @@ static const struct {
 #undef ERROR_SINCE
 };
 
-int16_t kafka_error_for(int16_t api_key, int16_t api_version, int16_t code)
+enum kafka_error kafka_error_for(int16_t api_key, int16_t api_version, enum kafka_error code)
 {
     for (size_t i = 0; i < ARRAY_COUNT(younger); i++) {
         if (younger[i].code != code || (younger[i].api_key != api_key && younger[i].api_key != API_ANY)) continue;

@@ -18,20 +18,19 @@ struct frame_request {
 };
 /* `frame` is the frame without its size field. Reads also requests with unknown keys and versions, as far as possible: the caller decides
  * about them. ERR_CORRUPT: the header is malformed. */
-NODISCARD enum err frame_parse_request(struct slice frame, struct frame_request *out);
+enum err frame_parse_request(struct slice frame, struct frame_request *out);
 /* Parses the response to a request of that key and version. */
-NODISCARD enum err frame_parse_response(struct slice frame, int16_t api_key, int16_t api_version, int32_t *correlation_id,
-                                        struct slice *body);
+enum err frame_parse_response(struct slice frame, int16_t api_key, int16_t api_version, int32_t *correlation_id, struct slice *body);
 
 /* -- writing ------------------------------------------------------------------------------------------------------- */
 
 /* Writes a whole frame of a Kafka API, with its size. Errors are those of codec_encode(); after one, nothing is written. */
-NODISCARD enum err frame_encode_request(int16_t api_key, int16_t api_version, int32_t correlation_id, struct slice client_id,
-                                        const void *message, struct writer *w);
+enum err frame_encode_request(int16_t api_key, int16_t api_version, int32_t correlation_id, struct slice client_id, const void *message,
+                              struct writer *w);
 /* The same for a response. Records are left out and reported to `on_records` (codec.h), or copied if that is NULL. The frame's size counts
  * them in both cases. */
-NODISCARD enum err frame_encode_response(int16_t api_key, int16_t api_version, int32_t correlation_id, const void *message,
-                                         struct writer *w, codec_records_fn *on_records, void *context);
+enum err frame_encode_response(int16_t api_key, int16_t api_version, int32_t correlation_id, const void *message, struct writer *w,
+                               codec_records_fn *on_records, void *context);
 
 /* For bodies that are not Kafka messages: call one of the begin functions, append the body, and pass the returned value to frame_end().
  * `outside` is the number of bytes of the frame that are not in the writer. */

@@ -32,7 +32,7 @@ struct request_cost {
 };
 
 /* *message is the API's request struct, in the arena. ERR_LIMIT: see request_refuse_cost(). */
-NODISCARD enum err request_decode(struct request_cost *cost, struct slice body, struct arena *arena, void **message);
+enum err request_decode(struct request_cost *cost, struct slice body, struct arena *arena, void **message);
 /* The bytes that the response may take. Walks all lists of the request, unless `message` is NULL. */
 size_t request_response_budget(struct request_cost *cost, const void *message);
 /* Logs and counts the limit, and appends the body of a response with INVALID_REQUEST. If the API has its errors in lists, the response has

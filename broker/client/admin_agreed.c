@@ -7,7 +7,7 @@
 #define OFFSETS_TOPIC SLICE_LITERAL("__consumer_offsets")
 
 /* The reason is set. Another try can succeed. */
-static int16_t disagree(struct client *client) { return client_fail(client, ERR_AGAIN, KAFKA_LEADER_NOT_AVAILABLE); }
+static enum kafka_error disagree(struct client *client) { return client_fail(client, ERR_AGAIN, KAFKA_LEADER_NOT_AVAILABLE); }
 
 /* ---- topics ---- */
 
@@ -43,7 +43,7 @@ static int32_t count_agreeing_brokers(struct client *client, struct slice topic,
     return answered;
 }
 
-int16_t admin_agreed_metadata(struct client *client, struct slice topic, struct metadata_response **out)
+enum kafka_error admin_agreed_metadata(struct client *client, struct slice topic, struct metadata_response **out)
 {
     struct metadata_response *metadata;
     *out = NULL;
@@ -84,7 +84,8 @@ static bool learn_leaders_from(struct client *client, int32_t broker, struct sli
     return true;
 }
 
-int16_t admin_agreed_leaders(struct client *client, struct slice topic, struct uuid id, struct partition_leader *leaders, int32_t count)
+enum kafka_error admin_agreed_leaders(struct client *client, struct slice topic, struct uuid id, struct partition_leader *leaders,
+                                      int32_t count)
 {
     bool is_known = false;
     client_complain(client, "no broker answers");
@@ -100,10 +101,10 @@ int16_t admin_agreed_leaders(struct client *client, struct slice topic, struct u
 /* ---- groups ---- */
 
 /* Fails unless the broker has the same leader epochs of the offsets topic, and so the same coordinators. */
-static int16_t compare_coordinators(struct client *client, int32_t broker, const struct partition_leader *leaders, int32_t count)
+static enum kafka_error compare_coordinators(struct client *client, int32_t broker, const struct partition_leader *leaders, int32_t count)
 {
     struct metadata_response_topics *topic;
-    int16_t error = admin_describe_topic(client, broker, OFFSETS_TOPIC, &topic);
+    enum kafka_error error = admin_describe_topic(client, broker, OFFSETS_TOPIC, &topic);
     if (!topic) return error;
     bool agrees = topic->partitions_count == count;
     CODEC_EACH (told, topic, partitions)
@@ -123,11 +124,11 @@ static bool is_first_of_its_leader(const struct partition_leader *leaders, int32
 
 /* A broker lists the groups that it coordinates at that moment. Without the two comparisons a group that moves from a broker that is asked
  * later to one that was asked earlier would be in no list. */
-int16_t admin_agreed_groups(struct client *client, struct group_listing **listings, size_t *count)
+enum kafka_error admin_agreed_groups(struct client *client, struct group_listing **listings, size_t *count)
 {
     struct metadata_response *metadata;
     *count = 0;
-    int16_t error = admin_agreed_metadata(client, OFFSETS_TOPIC, &metadata);
+    enum kafka_error error = admin_agreed_metadata(client, OFFSETS_TOPIC, &metadata);
     if (!metadata) return error;
     const struct metadata_response_topics *topic = metadata->topics;
     if (topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return KAFKA_NONE; /* the cluster never had a group */

@@ -4,14 +4,14 @@
 
 #define SETTLE_US INT64_C(2000000)
 
-int16_t admin_probe(struct client *client, int32_t node)
+enum kafka_error admin_probe(struct client *client, int32_t node)
 {
     struct client_node *known = client_resolve(client, node);
     if (!known || !client_negotiate(client, known)) return client_error(client);
     return client_judge(client, KAFKA_NONE, SLICE_NULL);
 }
 
-int16_t admin_api_versions(struct client *client, int32_t node, struct api_versions_response **out)
+enum kafka_error admin_api_versions(struct client *client, int32_t node, struct api_versions_response **out)
 {
     struct api_versions_request request = {
         .client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME), .client_software_version = SLICE_LITERAL("1"), .node_id = -1};
@@ -19,15 +19,15 @@ int16_t admin_api_versions(struct client *client, int32_t node, struct api_versi
     return ERROR_OF(client, *out);
 }
 
-int16_t admin_describe_cluster(struct client *client, int32_t node, enum client_endpoint endpoint, bool includes_fenced,
-                               struct describe_cluster_response **out)
+enum kafka_error admin_describe_cluster(struct client *client, int32_t node, enum client_endpoint endpoint, bool includes_fenced,
+                                        struct describe_cluster_response **out)
 {
     struct describe_cluster_request request = {.endpoint_type = (int8_t)endpoint, .include_fenced_brokers = includes_fenced};
     *out = client_ask(client, node, REQUEST_DESCRIBE_CLUSTER, &request);
     return ERROR_AND_MESSAGE_OF(client, *out);
 }
 
-int16_t admin_unregister_broker(struct client *client, int32_t node, int32_t broker_id)
+enum kafka_error admin_unregister_broker(struct client *client, int32_t node, int32_t broker_id)
 {
     const struct unregister_broker_response *response =
         client_change(client, node, REQUEST_UNREGISTER_BROKER, &(struct unregister_broker_request){.broker_id = broker_id});
@@ -36,7 +36,7 @@ int16_t admin_unregister_broker(struct client *client, int32_t node, int32_t bro
 
 /* ---- the quorum ---- */
 
-int16_t admin_describe_quorum(struct client *client, int32_t node, struct describe_quorum_response **out)
+enum kafka_error admin_describe_quorum(struct client *client, int32_t node, struct describe_quorum_response **out)
 {
     struct describe_quorum_request_partitions partition = {0};
     struct describe_quorum_request_topics topic = {
@@ -48,8 +48,8 @@ int16_t admin_describe_quorum(struct client *client, int32_t node, struct descri
     RETURN_FIRST_ERROR(client, (*out)->topics, partitions);
 }
 
-int16_t admin_add_voter(struct client *client, int32_t node, int32_t id, struct uuid directory,
-                        struct add_raft_voter_request_listeners *listeners, int32_t count)
+enum kafka_error admin_add_voter(struct client *client, int32_t node, int32_t id, struct uuid directory,
+                                 struct add_raft_voter_request_listeners *listeners, int32_t count)
 {
     struct add_raft_voter_request request = {.cluster_id = client->cluster_id,
                                              .timeout_ms = client_request_timeout_ms(client),
@@ -62,15 +62,15 @@ int16_t admin_add_voter(struct client *client, int32_t node, int32_t id, struct 
     return ERROR_AND_MESSAGE_OF(client, response);
 }
 
-int16_t admin_remove_voter(struct client *client, int32_t node, int32_t id, struct uuid directory)
+enum kafka_error admin_remove_voter(struct client *client, int32_t node, int32_t id, struct uuid directory)
 {
     struct remove_raft_voter_request request = {.cluster_id = client->cluster_id, .voter_id = id, .voter_directory_id = directory};
     const struct remove_raft_voter_response *response = client_change(client, node, REQUEST_REMOVE_VOTER, &request);
     return ERROR_AND_MESSAGE_OF(client, response);
 }
 
-int16_t admin_update_features(struct client *client, int32_t node, struct update_features_request_feature_updates *updates, int32_t count,
-                              bool only_validates)
+enum kafka_error admin_update_features(struct client *client, int32_t node, struct update_features_request_feature_updates *updates,
+                                       int32_t count, bool only_validates)
 {
     struct update_features_request request = {.timeout_ms = client_request_timeout_ms(client),
                                               .feature_updates = updates,
@@ -106,13 +106,13 @@ void admin_await_changes(struct client *client)
 
 /* ---- log directories ---- */
 
-int16_t admin_describe_log_dirs(struct client *client, int32_t node, bool lists_logs, struct describe_log_dirs_response **out)
+enum kafka_error admin_describe_log_dirs(struct client *client, int32_t node, bool lists_logs, struct describe_log_dirs_response **out)
 {
     *out = client_ask(client, node, REQUEST_DESCRIBE_LOG_DIRS, &(struct describe_log_dirs_request){.topics_count = lists_logs ? -1 : 0});
     return ERROR_OF(client, *out);
 }
 
-int16_t admin_move_log(struct client *client, int32_t node, struct slice topic, int32_t partition, const char *path)
+enum kafka_error admin_move_log(struct client *client, int32_t node, struct slice topic, int32_t partition, const char *path)
 {
     struct alter_replica_log_dirs_request_topics moved = {.name = topic, .partitions = &partition, .partitions_count = 1};
     struct alter_replica_log_dirs_request_dirs dir = {.path = slice_str(path), .topics = &moved, .topics_count = 1};

@@ -1,8 +1,8 @@
 /* Requests about settings. See admin.h. */
 #include "broker/client/client_internal.h"
 
-int16_t admin_describe_configs(struct client *client, int32_t node, struct admin_configs_query query,
-                               struct describe_configs_response **out)
+enum kafka_error admin_describe_configs(struct client *client, int32_t node, struct admin_configs_query query,
+                                        struct describe_configs_response **out)
 {
     struct slice key = slice_str(query.key);
     struct describe_configs_request request = {.resources_count = query.count, .include_synonyms = query.has_synonyms};
@@ -17,11 +17,12 @@ int16_t admin_describe_configs(struct client *client, int32_t node, struct admin
     RETURN_FIRST_ERROR(client, *out, results);
 }
 
-int16_t admin_topic_configs(struct client *client, int32_t node, struct slice topic, struct describe_configs_response_results **out)
+enum kafka_error admin_topic_configs(struct client *client, int32_t node, struct slice topic,
+                                     struct describe_configs_response_results **out)
 {
     struct admin_configs_query query = {.type = CONFIG_RESOURCE_TOPIC, .names = &topic, .count = 1};
     struct describe_configs_response *response;
-    int16_t error = admin_describe_configs(client, node, query, &response);
+    enum kafka_error error = admin_describe_configs(client, node, query, &response);
     *out = response ? response->results : NULL;
     return error;
 }
@@ -33,18 +34,18 @@ struct slice admin_setting_value(const struct describe_configs_response_results 
     return SLICE_NULL;
 }
 
-int16_t admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
-                           struct slice *value)
+enum kafka_error admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
+                                    struct slice *value)
 {
     struct admin_configs_query query = {.type = type, .names = &name, .count = 1, .key = key};
     struct describe_configs_response *response;
-    int16_t error = admin_describe_configs(client, node, query, &response);
+    enum kafka_error error = admin_describe_configs(client, node, query, &response);
     *value = !error && response && response->results->configs_count == 1 ? response->results->configs->value : SLICE_NULL;
     return error;
 }
 
-int16_t admin_alter_configs(struct client *client, int32_t node, struct incremental_alter_configs_request_resources *resources,
-                            int32_t count, bool only_validates, struct incremental_alter_configs_response **out)
+enum kafka_error admin_alter_configs(struct client *client, int32_t node, struct incremental_alter_configs_request_resources *resources,
+                                     int32_t count, bool only_validates, struct incremental_alter_configs_response **out)
 {
     struct incremental_alter_configs_request request = {.resources = resources, .resources_count = count, .validate_only = only_validates};
     *out = (only_validates ? client_ask : client_change)(client, node, REQUEST_ALTER_CONFIGS, &request);
@@ -52,8 +53,8 @@ int16_t admin_alter_configs(struct client *client, int32_t node, struct incremen
     RETURN_FIRST_ERROR(client, *out, responses);
 }
 
-int16_t admin_alter_cluster_setting(struct client *client, int32_t node, const char *key, enum config_operation operation,
-                                    struct slice value)
+enum kafka_error admin_alter_cluster_setting(struct client *client, int32_t node, const char *key, enum config_operation operation,
+                                             struct slice value)
 {
     struct incremental_alter_configs_request_configs config = {
         .name = slice_str(key), .config_operation = (int8_t)operation, .value = value};
@@ -63,7 +64,7 @@ int16_t admin_alter_cluster_setting(struct client *client, int32_t node, const c
     return admin_alter_configs(client, node, &resource, 1, false, &response);
 }
 
-int16_t admin_replace_topic_configs(struct client *client, int32_t node, const struct create_topics_request_topics *topic)
+enum kafka_error admin_replace_topic_configs(struct client *client, int32_t node, const struct create_topics_request_topics *topic)
 {
     struct alter_configs_request_resources resource = {.resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topic->name};
     CODEC_EACH (config, topic, configs)
@@ -75,8 +76,8 @@ int16_t admin_replace_topic_configs(struct client *client, int32_t node, const s
     RETURN_FIRST_ERROR(client, response, responses);
 }
 
-int16_t admin_list_config_resources(struct client *client, int32_t node, enum config_resource type,
-                                    struct list_config_resources_response **out)
+enum kafka_error admin_list_config_resources(struct client *client, int32_t node, enum config_resource type,
+                                             struct list_config_resources_response **out)
 {
     struct list_config_resources_request request = {.resource_types = &(int8_t){(int8_t)type}, .resource_types_count = 1};
     *out = client_ask(client, node, REQUEST_LIST_CONFIG_RESOURCES, &request);

@@ -5,8 +5,8 @@
 #define REPLICA_DEBUGGING (-2)
 #define ACKS_ALL          (-1)
 
-int16_t admin_list_offsets(struct client *client, int32_t node, struct list_offsets_request_topics *topics, int32_t count,
-                           enum admin_reader reader, struct list_offsets_response **out)
+enum kafka_error admin_list_offsets(struct client *client, int32_t node, struct list_offsets_request_topics *topics, int32_t count,
+                                    enum admin_reader reader, struct list_offsets_response **out)
 {
     struct list_offsets_request request = {.replica_id = reader == ADMIN_READ_AS_REPLICA ? REPLICA_DEBUGGING : REPLICA_CONSUMER,
                                            .isolation_level = (int8_t)(reader == ADMIN_READ_COMMITTED),
@@ -19,8 +19,8 @@ int16_t admin_list_offsets(struct client *client, int32_t node, struct list_offs
     return client_error(client);
 }
 
-int16_t admin_fetch_several(struct client *client, int32_t node, const struct admin_fetch *fetches, int32_t count,
-                            struct fetch_response_responses **out)
+enum kafka_error admin_fetch_several(struct client *client, int32_t node, const struct admin_fetch *fetches, int32_t count,
+                                     struct fetch_response_responses **out)
 {
     struct admin_partition first = fetches->partition;
     struct request_versions kind = uuid_is_zero(first.topic_id) ? REQUEST_FETCH_BY_NAME : REQUEST_FETCH_BY_ID;
@@ -52,17 +52,17 @@ int16_t admin_fetch_several(struct client *client, int32_t node, const struct ad
     return KAFKA_NONE;
 }
 
-int16_t admin_fetch(struct client *client, int32_t node, struct admin_fetch fetch, struct fetch_response_partitions **out)
+enum kafka_error admin_fetch(struct client *client, int32_t node, struct admin_fetch fetch, struct fetch_response_partitions **out)
 {
     struct fetch_response_responses *topic;
-    int16_t error = admin_fetch_several(client, node, &fetch, 1, &topic);
+    enum kafka_error error = admin_fetch_several(client, node, &fetch, 1, &topic);
     *out = topic ? topic->partitions : NULL;
     if (!topic) return error;
     return client_judge(client, (*out)->error_code, SLICE_NULL);
 }
 
-int16_t admin_produce(struct client *client, int32_t node, struct admin_partition partition, const struct slice *batches, int32_t count,
-                      bool is_restore, struct produce_response_partition_responses **out)
+enum kafka_error admin_produce(struct client *client, int32_t node, struct admin_partition partition, const struct slice *batches,
+                               int32_t count, bool is_restore, struct produce_response_partition_responses **out)
 {
     struct request_versions kind = uuid_is_zero(partition.topic_id) ? REQUEST_PRODUCE_BY_NAME : REQUEST_PRODUCE_BY_ID;
     struct produce_request_topic_data topic = {.name = partition.topic, .topic_id = partition.topic_id};
@@ -81,8 +81,8 @@ int16_t admin_produce(struct client *client, int32_t node, struct admin_partitio
     RETURN_FIRST_ERROR(client, response->responses, partition_responses);
 }
 
-int16_t admin_delete_records(struct client *client, int32_t node, struct delete_records_request_topics *topic,
-                             struct delete_records_response_partitions **out)
+enum kafka_error admin_delete_records(struct client *client, int32_t node, struct delete_records_request_topics *topic,
+                                      struct delete_records_response_partitions **out)
 {
     struct delete_records_request request = {.topics = topic, .topics_count = 1, .timeout_ms = client_request_timeout_ms(client)};
     const struct delete_records_response *response = client_ask(client, node, as_change(REQUEST_DELETE_RECORDS), &request);
@@ -95,8 +95,8 @@ int16_t admin_delete_records(struct client *client, int32_t node, struct delete_
     return KAFKA_NONE;
 }
 
-int16_t admin_epoch_end(struct client *client, int32_t node, struct admin_partition partition, int32_t leader_epoch, int32_t epoch,
-                        int64_t *end)
+enum kafka_error admin_epoch_end(struct client *client, int32_t node, struct admin_partition partition, int32_t leader_epoch, int32_t epoch,
+                                 int64_t *end)
 {
     struct offset_for_leader_epoch_request_partitions asked = {
         .partition = partition.index, .current_leader_epoch = leader_epoch, .leader_epoch = epoch};

@@ -7,7 +7,7 @@
     .resource_type_filter = (acl)->resource, .resource_name_filter = (acl)->name, .pattern_type_filter = (acl)->pattern,                   \
     .principal_filter = (acl)->principal, .host_filter = (acl)->host, .operation = (acl)->operation, .permission_type = (acl)->permission
 
-int16_t admin_describe_acls(struct client *client, int32_t node, const struct acl *filter, struct acl **acls, size_t *count)
+enum kafka_error admin_describe_acls(struct client *client, int32_t node, const struct acl *filter, struct acl **acls, size_t *count)
 {
     const struct describe_acls_response *response =
         client_ask(client, node, REQUEST_DESCRIBE_ACLS, &(struct describe_acls_request){ACL_FILTER(filter)});
@@ -57,7 +57,7 @@ void admin_authorized_operations(struct client *client, enum acl_resource resour
     if (response && !response->error_code) *allowed = response->cluster_authorized_operations;
 }
 
-int16_t admin_create_acls(struct client *client, int32_t node, const struct acl *acls, size_t count)
+enum kafka_error admin_create_acls(struct client *client, int32_t node, const struct acl *acls, size_t count)
 {
     struct create_acls_request request = {.creations = CODEC_NEW(client_arena(client), create_acls_request_creations, count)};
     for (const struct acl *acl = acls; acl < acls + count; acl++)
@@ -73,7 +73,7 @@ int16_t admin_create_acls(struct client *client, int32_t node, const struct acl 
     RETURN_FIRST_ERROR(client, response, results);
 }
 
-int16_t admin_delete_acls(struct client *client, int32_t node, const struct acl *filters, size_t count, int32_t *removed_count)
+enum kafka_error admin_delete_acls(struct client *client, int32_t node, const struct acl *filters, size_t count, int32_t *removed_count)
 {
     struct delete_acls_request request = {.filters = CODEC_NEW(client_arena(client), delete_acls_request_filters, count)};
     for (size_t i = 0; i < count; i++)
@@ -85,15 +85,16 @@ int16_t admin_delete_acls(struct client *client, int32_t node, const struct acl 
     RETURN_FIRST_ERROR(client, response, filter_results);
 }
 
-int16_t admin_describe_quotas(struct client *client, int32_t node, struct describe_client_quotas_request_components *components,
-                              int32_t count, bool is_strict, struct describe_client_quotas_response **out)
+enum kafka_error admin_describe_quotas(struct client *client, int32_t node, struct describe_client_quotas_request_components *components,
+                                       int32_t count, bool is_strict, struct describe_client_quotas_response **out)
 {
     struct describe_client_quotas_request request = {.components = components, .components_count = count, .strict = is_strict};
     *out = client_ask(client, node, REQUEST_DESCRIBE_QUOTAS, &request);
     return ERROR_AND_MESSAGE_OF(client, *out);
 }
 
-int16_t admin_alter_quota(struct client *client, int32_t node, struct alter_client_quotas_request_entries *entry, bool only_validates)
+enum kafka_error admin_alter_quota(struct client *client, int32_t node, struct alter_client_quotas_request_entries *entry,
+                                   bool only_validates)
 {
     struct alter_client_quotas_request request = {.entries = entry, .entries_count = 1, .validate_only = only_validates};
     const struct alter_client_quotas_response *response =
@@ -102,8 +103,8 @@ int16_t admin_alter_quota(struct client *client, int32_t node, struct alter_clie
     RETURN_FIRST_ERROR(client, response, entries);
 }
 
-int16_t admin_describe_users(struct client *client, int32_t node, struct describe_user_scram_credentials_request_users *user,
-                             bool compares_passwords, struct describe_user_scram_credentials_response **out)
+enum kafka_error admin_describe_users(struct client *client, int32_t node, struct describe_user_scram_credentials_request_users *user,
+                                      bool compares_passwords, struct describe_user_scram_credentials_response **out)
 {
     struct describe_user_scram_credentials_request request = {
         .users = user, .users_count = user ? 1 : -1, .skiff_compares_passwords = compares_passwords};
@@ -112,7 +113,7 @@ int16_t admin_describe_users(struct client *client, int32_t node, struct describ
     return client_judge(client, (*out)->error_code, (*out)->error_message);
 }
 
-int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_scram_credentials_request_upsertions *credential)
+enum kafka_error admin_alter_user(struct client *client, int32_t node, struct alter_user_scram_credentials_request_upsertions *credential)
 {
     bool is_deletion = slice_is_null(credential->salted_password);
     struct alter_user_scram_credentials_request_deletions deletion = {.name = credential->name, .mechanism = credential->mechanism};
@@ -123,7 +124,8 @@ int16_t admin_alter_user(struct client *client, int32_t node, struct alter_user_
     RETURN_FIRST_ERROR(client, response, results);
 }
 
-int16_t admin_describe_tokens(struct client *client, int32_t node, struct slice user, struct describe_delegation_token_response **out)
+enum kafka_error admin_describe_tokens(struct client *client, int32_t node, struct slice user,
+                                       struct describe_delegation_token_response **out)
 {
     struct describe_delegation_token_request_owners owner = {.principal_type = SLICE_LITERAL("User"), .principal_name = user};
     struct describe_delegation_token_request request = {.owners = &owner, .owners_count = 1};
@@ -132,7 +134,7 @@ int16_t admin_describe_tokens(struct client *client, int32_t node, struct slice 
     return client_judge(client, (*out)->error_code, SLICE_NULL);
 }
 
-int16_t admin_expire_token(struct client *client, int32_t node, struct slice hmac)
+enum kafka_error admin_expire_token(struct client *client, int32_t node, struct slice hmac)
 {
     struct expire_delegation_token_request request = {.hmac = hmac, .expiry_time_period_ms = -1};
     const struct expire_delegation_token_response *response = client_change(client, node, REQUEST_EXPIRE_TOKEN, &request);

@@ -6,8 +6,8 @@
 #define LINK_CHANGE_MS     10000 /* less than a broker waits for a source that it relays to */
 
 /* The software version is for an older node, which gets the same request as ApiVersions. */
-static int16_t ask_for_report(struct client *client, int32_t node, int16_t key, struct api_versions_request request,
-                              struct api_versions_response **out)
+static enum kafka_error ask_for_report(struct client *client, int32_t node, int16_t key, struct api_versions_request request,
+                                       struct api_versions_response **out)
 {
     request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
     request.client_software_version = slice_str(released_form_software_version(key));
@@ -16,24 +16,25 @@ static int16_t ask_for_report(struct client *client, int32_t node, int16_t key, 
     return ERROR_OF(client, *out);
 }
 
-int16_t admin_node_facts(struct client *client, int32_t node, struct api_versions_response **out)
+enum kafka_error admin_node_facts(struct client *client, int32_t node, struct api_versions_response **out)
 {
     return ask_for_report(client, node, PRIVATE_API_NODE_FACTS, (struct api_versions_request){0}, out);
 }
 
-int16_t admin_list_connections(struct client *client, int32_t node, struct api_versions_response **out)
+enum kafka_error admin_list_connections(struct client *client, int32_t node, struct api_versions_response **out)
 {
     return ask_for_report(client, node, PRIVATE_API_LIST_CONNECTIONS, (struct api_versions_request){0}, out);
 }
 
-int16_t admin_read_history(struct client *client, int32_t node, enum history_scope scope, struct slice name,
-                           struct api_versions_response **out)
+enum kafka_error admin_read_history(struct client *client, int32_t node, enum history_scope scope, struct slice name,
+                                    struct api_versions_response **out)
 {
     struct api_versions_request request = {.skiff_history_scope = (int8_t)scope, .skiff_history_name = name};
     return ask_for_report(client, node, PRIVATE_API_READ_HISTORY, request, out);
 }
 
-int16_t admin_query_links(struct client *client, int32_t node, uint32_t shard, const Skiff__LinkQuery *query, const Skiff__LinkAnswer **out)
+enum kafka_error admin_query_links(struct client *client, int32_t node, uint32_t shard, const Skiff__LinkQuery *query,
+                                   const Skiff__LinkAnswer **out)
 {
     struct arena *arena = client_arena(client);
     struct describe_cluster_request request = {
@@ -58,7 +59,7 @@ static bool relay_request(struct client *client, const struct client_node *node,
     query->relay->api_key = api_key;
     query->relay->api_version = version;
     query->relay->body = pb_lend_bytes(*body);
-    int16_t error = admin_query_links(client->via, client->via_node, 0, query, &answer);
+    enum kafka_error error = admin_query_links(client->via, client->via_node, 0, query, &answer);
     ASSERT(error || answer);
     if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
     if (!error) *body = pb_slice(answer->relayed);
@@ -82,14 +83,14 @@ void client_relay_through(struct client *relayed, int32_t node, const char *conf
     relayed->is_relayed_to_skiff = is_skiff;
 }
 
-int16_t admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)
+enum kafka_error admin_change_link(struct client *client, int32_t node, const Skiff__LinkChange *change)
 {
     struct update_features_request request = {.timeout_ms = LINK_CHANGE_MS, .skiff_link = pb_pack_in(client_arena(client), &change->base)};
     const struct update_features_response *response = client_change(client, node, REQUEST_OF_TOOLS(PRIVATE_API_CHANGE_LINK), &request);
     return ERROR_AND_MESSAGE_OF(client, response);
 }
 
-int16_t admin_send_fault(struct client *client, int32_t node, const Skiff__FaultRequest *request, const Skiff__FaultResponse **out)
+enum kafka_error admin_send_fault(struct client *client, int32_t node, const Skiff__FaultRequest *request, const Skiff__FaultResponse **out)
 {
     *out = client_ask_private(client, node, PRIVATE_API_FAULTS, &request->base, &skiff__fault_response__descriptor);
     if (!*out) return client_error(client);

@@ -1,7 +1,8 @@
 /* Requests about topics and their replicas. See admin.h. */
 #include "broker/client/client_internal.h"
 
-int16_t admin_metadata(struct client *client, int32_t node, const struct slice *topics, int32_t count, struct metadata_response **out)
+enum kafka_error admin_metadata(struct client *client, int32_t node, const struct slice *topics, int32_t count,
+                                struct metadata_response **out)
 {
     struct metadata_request request = {.topics_count = count, .allow_auto_topic_creation = false};
     if (count > 0) request.topics = CODEC_NEW(client_arena(client), metadata_request_topics, (size_t)count);
@@ -15,7 +16,7 @@ int16_t admin_metadata(struct client *client, int32_t node, const struct slice *
     return KAFKA_NONE;
 }
 
-int16_t admin_describe_topic(struct client *client, int32_t node, struct slice name, struct metadata_response_topics **out)
+enum kafka_error admin_describe_topic(struct client *client, int32_t node, struct slice name, struct metadata_response_topics **out)
 {
     struct metadata_response *response;
     *out = NULL;
@@ -25,8 +26,8 @@ int16_t admin_describe_topic(struct client *client, int32_t node, struct slice n
     return client_judge(client, response->topics->error_code, SLICE_NULL);
 }
 
-int16_t admin_describe_partitions(struct client *client, int32_t node, struct slice topic, int32_t first, int32_t count,
-                                  struct describe_topic_partitions_response **out)
+enum kafka_error admin_describe_partitions(struct client *client, int32_t node, struct slice topic, int32_t first, int32_t count,
+                                           struct describe_topic_partitions_response **out)
 {
     struct describe_topic_partitions_request_topics asked = {.name = topic};
     struct describe_topic_partitions_request_cursor cursor = {.topic_name = topic, .partition_index = first};
@@ -37,8 +38,8 @@ int16_t admin_describe_partitions(struct client *client, int32_t node, struct sl
     return client_judge(client, (*out)->topics->error_code, SLICE_NULL);
 }
 
-int16_t admin_create_topics(struct client *client, int32_t node, struct create_topics_request_topics *topics, int32_t count,
-                            bool only_validates, struct create_topics_response **out)
+enum kafka_error admin_create_topics(struct client *client, int32_t node, struct create_topics_request_topics *topics, int32_t count,
+                                     bool only_validates, struct create_topics_response **out)
 {
     struct create_topics_request request = {
         .topics = topics, .topics_count = count, .timeout_ms = client_request_timeout_ms(client), .validate_only = only_validates};
@@ -47,8 +48,8 @@ int16_t admin_create_topics(struct client *client, int32_t node, struct create_t
     RETURN_FIRST_ERROR(client, *out, topics);
 }
 
-int16_t admin_grow_topics(struct client *client, int32_t node, struct create_partitions_request_topics *topics, int32_t count,
-                          bool only_validates, struct create_partitions_response **out)
+enum kafka_error admin_grow_topics(struct client *client, int32_t node, struct create_partitions_request_topics *topics, int32_t count,
+                                   bool only_validates, struct create_partitions_response **out)
 {
     struct create_partitions_request request = {
         .topics = topics, .topics_count = count, .timeout_ms = client_request_timeout_ms(client), .validate_only = only_validates};
@@ -57,7 +58,8 @@ int16_t admin_grow_topics(struct client *client, int32_t node, struct create_par
     RETURN_FIRST_ERROR(client, *out, results);
 }
 
-int16_t admin_delete_topics(struct client *client, int32_t node, struct slice *names, int32_t count, struct delete_topics_response **out)
+enum kafka_error admin_delete_topics(struct client *client, int32_t node, struct slice *names, int32_t count,
+                                     struct delete_topics_response **out)
 {
     struct delete_topics_request request = {
         .topic_names = names, .topic_names_count = count, .timeout_ms = client_request_timeout_ms(client)};
@@ -66,15 +68,15 @@ int16_t admin_delete_topics(struct client *client, int32_t node, struct slice *n
     RETURN_FIRST_ERROR(client, *out, responses);
 }
 
-int16_t admin_list_reassignments(struct client *client, int32_t node, struct list_partition_reassignments_response **out)
+enum kafka_error admin_list_reassignments(struct client *client, int32_t node, struct list_partition_reassignments_response **out)
 {
     struct list_partition_reassignments_request request = {.timeout_ms = client_request_timeout_ms(client), .topics_count = -1};
     *out = client_ask(client, node, REQUEST_LIST_REASSIGNMENTS, &request);
     return ERROR_AND_MESSAGE_OF(client, *out);
 }
 
-int16_t admin_alter_reassignments(struct client *client, int32_t node, struct alter_partition_reassignments_request_topics *topics,
-                                  int32_t count, bool may_change_factor, struct alter_partition_reassignments_response **out)
+enum kafka_error admin_alter_reassignments(struct client *client, int32_t node, struct alter_partition_reassignments_request_topics *topics,
+                                           int32_t count, bool may_change_factor, struct alter_partition_reassignments_response **out)
 {
     struct alter_partition_reassignments_request request = {.timeout_ms = client_request_timeout_ms(client),
                                                             .allow_replication_factor_change = may_change_factor,
@@ -84,8 +86,8 @@ int16_t admin_alter_reassignments(struct client *client, int32_t node, struct al
     return ERROR_AND_MESSAGE_OF(client, *out);
 }
 
-int16_t admin_elect_leaders(struct client *client, int32_t node, struct elect_leaders_request_topic_partitions *topics, int32_t count,
-                            bool is_unclean, struct elect_leaders_response **out)
+enum kafka_error admin_elect_leaders(struct client *client, int32_t node, struct elect_leaders_request_topic_partitions *topics,
+                                     int32_t count, bool is_unclean, struct elect_leaders_response **out)
 {
     struct elect_leaders_request request = {.election_type = (int8_t)is_unclean,
                                             .topic_partitions = topics,

@@ -1,7 +1,7 @@
 /* Requests about producers and their transactions. See admin.h. */
 #include "broker/client/client_internal.h"
 
-int16_t admin_init_producer(struct client *client, int32_t node, struct slice transactional_id, int64_t *id, int16_t *epoch)
+enum kafka_error admin_init_producer(struct client *client, int32_t node, struct slice transactional_id, int64_t *id, int16_t *epoch)
 {
     struct init_producer_id_request request = {.transactional_id = transactional_id,
                                                .transaction_timeout_ms = client_request_timeout_ms(client),
@@ -12,8 +12,8 @@ int16_t admin_init_producer(struct client *client, int32_t node, struct slice tr
     return ERROR_OF(client, response);
 }
 
-int16_t admin_list_transactions(struct client *client, int32_t node, int64_t producer_id, int64_t min_duration_ms, struct slice id_pattern,
-                                struct list_transactions_response **out)
+enum kafka_error admin_list_transactions(struct client *client, int32_t node, int64_t producer_id, int64_t min_duration_ms,
+                                         struct slice id_pattern, struct list_transactions_response **out)
 {
     struct list_transactions_request request = {.producer_id_filters = &producer_id,
                                                 .producer_id_filters_count = producer_id >= 0,
@@ -23,8 +23,8 @@ int16_t admin_list_transactions(struct client *client, int32_t node, int64_t pro
     return ERROR_OF(client, *out);
 }
 
-int16_t admin_describe_transaction(struct client *client, int32_t node, struct slice id,
-                                   struct describe_transactions_response_transaction_states **out)
+enum kafka_error admin_describe_transaction(struct client *client, int32_t node, struct slice id,
+                                            struct describe_transactions_response_transaction_states **out)
 {
     struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
     const struct describe_transactions_response *response = client_ask(client, node, REQUEST_DESCRIBE_TRANSACTIONS, &request);
@@ -34,8 +34,8 @@ int16_t admin_describe_transaction(struct client *client, int32_t node, struct s
     return client_judge(client, (*out)->error_code, SLICE_NULL);
 }
 
-int16_t admin_describe_producers(struct client *client, int32_t node, struct admin_partition partition,
-                                 struct describe_producers_response_partitions **out)
+enum kafka_error admin_describe_producers(struct client *client, int32_t node, struct admin_partition partition,
+                                          struct describe_producers_response_partitions **out)
 {
     struct describe_producers_request_topics topic = {
         .name = partition.topic, .partition_indexes = &partition.index, .partition_indexes_count = 1};
@@ -47,8 +47,8 @@ int16_t admin_describe_producers(struct client *client, int32_t node, struct adm
     RETURN_FIRST_ERROR(client, response->topics, partitions);
 }
 
-int16_t admin_abort_transaction(struct client *client, int32_t node, struct admin_partition partition, int64_t producer_id,
-                                int16_t producer_epoch, int32_t coordinator_epoch)
+enum kafka_error admin_abort_transaction(struct client *client, int32_t node, struct admin_partition partition, int64_t producer_id,
+                                         int16_t producer_epoch, int32_t coordinator_epoch)
 {
     struct write_txn_markers_request_topics topic = {
         .name = partition.topic, .partition_indexes = &partition.index, .partition_indexes_count = 1};

@@ -15,7 +15,7 @@ const char *client_reason(const struct client *client) { return client->core->re
 struct slice client_rollback(const struct client *client) { return client->rollback; }
 struct slice client_cluster_id(const struct client *client) { return client->cluster_id; }
 size_t client_seed_index(const struct client *client) { return client->seed_index; }
-int16_t client_error(const struct client *client) { return client->core->error; }
+enum kafka_error client_error(const struct client *client) { return client->core->error; }
 struct refusal client_refusal(const struct client *client)
 {
     return (struct refusal){client_error(client), slice_str(client_reason(client))};
@@ -60,14 +60,14 @@ void client_complain(struct client *client, const char *format, ...)
     memcpy(client->core->reason, reason, strlen(reason) + 1);
 }
 
-int16_t client_fail(struct client *client, enum err failure, int16_t error)
+enum kafka_error client_fail(struct client *client, enum err failure, enum kafka_error error)
 {
     client->core->failure = failure;
     client->core->error = error;
     return error;
 }
 
-int16_t client_judge(struct client *client, int16_t error, struct slice message)
+enum kafka_error client_judge(struct client *client, enum kafka_error error, struct slice message)
 {
     if (error) client_complain(client, "%.*s", SLICE_ARG(message.n ? message : slice_str(kafka_error_message(error))));
     return client_fail(client, ERR_OK, error);

@@ -86,7 +86,7 @@ void client_announce_change(struct client *client);
 /* ---- failures ---- */
 
 /* The Kafka error of the last request. */
-int16_t client_error(const struct client *client);
+enum kafka_error client_error(const struct client *client);
 /* That error with client_reason(). */
 struct refusal client_refusal(const struct client *client);
 /* Why the last request got no usable response. ERR_OK: it got one, which may be a refusal. */
@@ -96,9 +96,9 @@ const char *client_reason(const struct client *client);
 /* Sets client_reason(). */
 void client_complain(struct client *client, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Takes the error of a response, or of an item in one, as that of the last request, and returns it. `message` may be null. */
-int16_t client_judge(struct client *client, int16_t error, struct slice message);
+enum kafka_error client_judge(struct client *client, enum kafka_error error, struct slice message);
 /* Whether the error says that a coordinator moves or loads, so that a retry can succeed. */
-bool client_is_coordinator_moving(int16_t error);
+bool client_is_coordinator_moving(enum kafka_error error);
 
 /* ---- nodes, and which of them gets a request ---- */
 

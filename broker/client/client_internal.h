@@ -24,7 +24,7 @@ struct client_core {
     int64_t timeout_us;
     void *(*begin_wait)(int32_t node, const char *api);
     void (*end_wait)(void *wait);
-    int16_t error;
+    enum kafka_error error;
     enum err failure;
     char reason[CLIENT_REASON_BYTES];
 };
@@ -58,7 +58,7 @@ struct client_node *client_resolve(struct client *client, int32_t node);
 void client_disconnect(struct client_node *node);
 void client_disconnect_addresses(struct client *client);
 /* Sets the failure and its code, but not the reason. Returns the code. */
-int16_t client_fail(struct client *client, enum err failure, int16_t error);
+enum kafka_error client_fail(struct client *client, enum err failure, enum kafka_error error);
 
 /* ---- connection.c: one request to one node. NULL: there is no response, and the failure is set. ---- */
 
@@ -74,7 +74,7 @@ NODISCARD bool client_negotiate(struct client *client, struct client_node *node)
 /* False: the response is from another cluster, and the failure is set. */
 NODISCARD bool client_check_cluster(struct client *client, const struct client_node *node, const struct metadata_response *response);
 /* Fails because a response is not about what was asked. */
-int16_t client_misfit(struct client *client, struct request_versions kind);
+enum kafka_error client_misfit(struct client *client, struct request_versions kind);
 
 /* ---- routing.c ---- */
 

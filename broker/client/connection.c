@@ -22,7 +22,7 @@ struct question {
 
 /* ---- failures ---- */
 
-int16_t client_misfit(struct client *client, struct request_versions kind)
+enum kafka_error client_misfit(struct client *client, struct request_versions kind)
 {
     client_complain(client, "the response to %s does not match the request", api_name(kind.api_key));
     return client_fail(client, ERR_INVALID, KAFKA_UNKNOWN_SERVER_ERROR);
@@ -31,7 +31,7 @@ int16_t client_misfit(struct client *client, struct request_versions kind)
 static void explain_silence(struct client *client, const struct client_node *node, const char *api, enum err err)
 {
     const char *refusal = client->core->dialer.failure;
-    int16_t error = KAFKA_NETWORK_EXCEPTION;
+    enum kafka_error error = KAFKA_NETWORK_EXCEPTION;
     if (err == ERR_TIMEOUT) error = KAFKA_REQUEST_TIMED_OUT;
     if (err == ERR_LOGIN) error = KAFKA_SASL_AUTHENTICATION_FAILED;
     client_fail(client, err, error);

@@ -12,16 +12,16 @@
 
 ORDER_BY(compare_listings, group_listing, group)
 
-int16_t admin_list_groups(struct client *client, int32_t node, struct list_groups_response **out)
+enum kafka_error admin_list_groups(struct client *client, int32_t node, struct list_groups_response **out)
 {
     *out = client_ask(client, node, REQUEST_LIST_GROUPS, &(struct list_groups_request){0});
     return ERROR_OF(client, *out);
 }
 
-int16_t group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count)
+enum kafka_error group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count)
 {
     struct list_groups_response *response;
-    int16_t error = admin_list_groups(client, broker, &response);
+    enum kafka_error error = admin_list_groups(client, broker, &response);
     if (error && response) client_complain(client, "broker %d: %s", broker, kafka_error_message(error));
     if (error || !response) return error;
     struct group_listing *all = arena_calloc(client_arena(client), *count + (size_t)response->groups_count, sizeof *all);
@@ -40,7 +40,7 @@ bool group_list(struct client *client, struct group_listing **listings, size_t *
     *count = 0;
     for (size_t n = 0; n < node_count; n++) {
         int64_t began_us = client_now_us(client);
-        int16_t error = group_list_of(client, nodes[n].id, listings, count);
+        enum kafka_error error = group_list_of(client, nodes[n].id, listings, count);
         while (client_is_coordinator_moving(error) && client_may_try_again(client, began_us))
             error = group_list_of(client, nodes[n].id, listings, count);
         is_whole &= !error;
@@ -86,12 +86,13 @@ static struct describe_groups_response_members as_classic_member(struct arena *a
 }
 
 /* Returns `otherwise` if it is no streams group either. */
-static int16_t describe_as_streams_group(struct client *client, struct slice name, int16_t otherwise, struct group_description *out)
+static enum kafka_error describe_as_streams_group(struct client *client, struct slice name, int16_t otherwise,
+                                                  struct group_description *out)
 {
     struct streams_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
     const struct streams_group_describe_response *response =
         client_ask_group(client, CLIENT_COORDINATOR, name, REQUEST_DESCRIBE_STREAMS, &request);
-    int16_t error = client_error(client);
+    enum kafka_error error = client_error(client);
     if (error == KAFKA_UNSUPPORTED_VERSION || error == KAFKA_GROUP_ID_NOT_FOUND) return otherwise;
     if (error) return error;
     out->coordinator = client->last_node;
@@ -115,12 +116,12 @@ static void describe_in_classic_terms(struct arena *arena, const char *protocol_
     out->group = group;
 }
 
-static int16_t describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
+static enum kafka_error describe_as_consumer_group(struct client *client, struct slice name, struct group_description *out)
 {
     struct consumer_group_describe_request request = {.group_ids = &name, .group_ids_count = 1};
     const struct consumer_group_describe_response *response =
         client_ask_group(client, CLIENT_COORDINATOR, name, REQUEST_DESCRIBE_CONSUMERS, &request);
-    int16_t error = client_error(client);
+    enum kafka_error error = client_error(client);
     if (!error) out->coordinator = client->last_node, out->consumer = response->groups;
     bool is_streams = error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION;
     if (is_streams) error = describe_as_streams_group(client, name, error, out);
@@ -135,7 +136,7 @@ static bool is_of_other_kind(const struct describe_groups_response_groups *group
     return message.n >= end.n && slice_equal(slice_make(message.p + message.n - end.n, end.n), end);
 }
 
-int16_t group_describe(struct client *client, struct slice group, struct group_description *out)
+enum kafka_error group_describe(struct client *client, struct slice group, struct group_description *out)
 {
     struct describe_groups_request request;
     codec_set_defaults(KMSG_DESCRIBE_GROUPS_REQUEST, &request);
@@ -144,7 +145,7 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
     request.include_rebalance_reasons = true;
     const struct describe_groups_response *response =
         client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_GROUPS, &request);
-    int16_t error = client_error(client);
+    enum kafka_error error = client_error(client);
     *out = (struct group_description){.coordinator = response ? client->last_node : -1};
     if (!response || (error && error != KAFKA_GROUP_ID_NOT_FOUND)) return error;
     out->group = response->groups;
@@ -152,10 +153,10 @@ int16_t group_describe(struct client *client, struct slice group, struct group_d
     return error || slice_equal_str(out->group->group_state, "Dead") ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_NONE;
 }
 
-int16_t group_describe_any(struct client *client, struct slice group, struct group_description *out)
+enum kafka_error group_describe_any(struct client *client, struct slice group, struct group_description *out)
 {
     struct share_group_describe_request request = {.group_ids = &group, .group_ids_count = 1};
-    int16_t error = group_describe(client, group, out);
+    enum kafka_error error = group_describe(client, group, out);
     if (!error || !out->group || !is_of_other_kind(out->group)) return error;
     const struct share_group_describe_response *response =
         client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DESCRIBE_SHARES, &request);
@@ -169,7 +170,8 @@ int16_t group_describe_any(struct client *client, struct slice group, struct gro
 /* ---- its offsets --------------------------------------------------------------------------------------------------- */
 
 /* Kafka before 3.0 has other structs for the same fields. */
-static int16_t fetch_offsets_in_old_form(struct client *client, int32_t node, struct slice group, struct offset_fetch_response_groups **out)
+static enum kafka_error fetch_offsets_in_old_form(struct client *client, int32_t node, struct slice group,
+                                                  struct offset_fetch_response_groups **out)
 {
     struct arena *arena = client_arena(client);
     const struct offset_fetch_response *response = client_ask_group(client, node, group, REQUEST_FETCH_OFFSETS_OLD,
@@ -190,7 +192,7 @@ static int16_t fetch_offsets_in_old_form(struct client *client, int32_t node, st
     return KAFKA_NONE;
 }
 
-int16_t admin_fetch_offsets(struct client *client, int32_t node, struct slice group, struct offset_fetch_response_groups **out)
+enum kafka_error admin_fetch_offsets(struct client *client, int32_t node, struct slice group, struct offset_fetch_response_groups **out)
 {
     struct offset_fetch_request request;
     struct offset_fetch_request_groups asked = {.group_id = group, .member_epoch = -1, .topics_count = -1};
@@ -204,13 +206,13 @@ int16_t admin_fetch_offsets(struct client *client, int32_t node, struct slice gr
     return client_error(client);
 }
 
-static int16_t fetch_offsets_one_by_one(struct client *client, int32_t node, const struct slice *groups, int32_t count,
-                                        struct offset_fetch_response_groups **out)
+static enum kafka_error fetch_offsets_one_by_one(struct client *client, int32_t node, const struct slice *groups, int32_t count,
+                                                 struct offset_fetch_response_groups **out)
 {
     struct offset_fetch_response_groups *all = CODEC_NEW(client_arena(client), offset_fetch_response_groups, (size_t)count);
     for (int32_t i = 0; i < count; i++) {
         struct offset_fetch_response_groups *one = NULL;
-        int16_t error = fetch_offsets_in_old_form(client, node, groups[i], &one);
+        enum kafka_error error = fetch_offsets_in_old_form(client, node, groups[i], &one);
         if (client_failure(client)) return error;
         if (one) all[i] = *one;
         all[i].group_id = groups[i];
@@ -220,8 +222,8 @@ static int16_t fetch_offsets_one_by_one(struct client *client, int32_t node, con
     return KAFKA_NONE;
 }
 
-int16_t admin_fetch_group_offsets(struct client *client, int32_t node, const struct slice *groups, int32_t count, bool requires_stable,
-                                  struct offset_fetch_response_groups **out)
+enum kafka_error admin_fetch_group_offsets(struct client *client, int32_t node, const struct slice *groups, int32_t count,
+                                           bool requires_stable, struct offset_fetch_response_groups **out)
 {
     struct offset_fetch_request request;
     CODEC_INIT(offset_fetch_request, &request);
@@ -238,10 +240,10 @@ int16_t admin_fetch_group_offsets(struct client *client, int32_t node, const str
     return KAFKA_NONE;
 }
 
-int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct offset_fetch_response_groups *fetched;
-    int16_t error = admin_fetch_offsets(client, CLIENT_COORDINATOR, group, &fetched);
+    enum kafka_error error = admin_fetch_offsets(client, CLIENT_COORDINATOR, group, &fetched);
     if (error || !fetched) return error;
     CODEC_EACH (of, fetched, topics) {
         for (int32_t p = 0; p < of->partitions_count; p++) {
@@ -256,8 +258,8 @@ int16_t group_fetch_offsets(struct client *client, struct slice group, struct gr
 
 /* ---- changing it --------------------------------------------------------------------------------------------------- */
 
-int16_t admin_commit_offsets(struct client *client, int32_t node, struct slice group, struct offset_commit_request_topics *topics,
-                             int32_t count, struct offset_commit_response **out)
+enum kafka_error admin_commit_offsets(struct client *client, int32_t node, struct slice group, struct offset_commit_request_topics *topics,
+                                      int32_t count, struct offset_commit_response **out)
 {
     struct offset_commit_request request;
     codec_set_defaults(KMSG_OFFSET_COMMIT_REQUEST, &request);
@@ -268,13 +270,13 @@ int16_t admin_commit_offsets(struct client *client, int32_t node, struct slice g
     return client_error(client);
 }
 
-int16_t admin_send_commit(struct client *client, int32_t node, const struct offset_commit_request *request)
+enum kafka_error admin_send_commit(struct client *client, int32_t node, const struct offset_commit_request *request)
 {
     (void)client_ask_group(client, node, request->group_id, REQUEST_COMMIT_OFFSETS, request);
     return client_error(client);
 }
 
-int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_commit(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct offset_commit_request request = {0};
     struct offset_commit_response *committed;
@@ -285,7 +287,7 @@ int16_t group_commit(struct client *client, struct slice group, struct group_row
         partition->committed_offset = rows->at[i].target;
         partition->committed_metadata = SLICE_LITERAL("");
     }
-    int16_t error = admin_commit_offsets(client, CLIENT_COORDINATOR, group, request.topics, request.topics_count, &committed);
+    enum kafka_error error = admin_commit_offsets(client, CLIENT_COORDINATOR, group, request.topics, request.topics_count, &committed);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         for (int32_t p = 0; p < committed->topics[t].partitions_count; p++) {
             struct group_row *row = group_rows_find(rows, committed->topics[t].name, committed->topics[t].partitions[p].partition_index);
@@ -294,25 +296,25 @@ int16_t group_commit(struct client *client, struct slice group, struct group_row
     return error;
 }
 
-int16_t group_delete(struct client *client, struct slice group)
+enum kafka_error group_delete(struct client *client, struct slice group)
 {
     struct group_description before;
-    int16_t error = group_describe(client, group, &before);
+    enum kafka_error error = group_describe(client, group, &before);
     if (error) return error;
     return group_delete_described(client, group);
 }
 
-int16_t group_delete_described(struct client *client, struct slice group)
+enum kafka_error group_delete_described(struct client *client, struct slice group)
 {
     struct delete_groups_request request = {.groups_names = &group, .groups_names_count = 1};
     (void)client_ask_group(client, CLIENT_COORDINATOR, group, REQUEST_DELETE_GROUPS, &request);
-    int16_t error = client_error(client);
+    enum kafka_error error = client_error(client);
     /* A coordinator that is moving reports an error even if the deletion was committed. The next one then finds nothing to delete. */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
     return error;
 }
 
-int16_t group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct offset_delete_request request = {.group_id = group};
     for (size_t i = 0; i < rows->count; i++)

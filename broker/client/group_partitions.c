@@ -3,12 +3,12 @@
 #include "proto/codec_build.h"
 #include "proto/errors.h"
 
-int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows)
+enum kafka_error group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows)
 {
     struct metadata_response_topics *topic;
     for (size_t i = 0; i < scope->count; i++) group_rows_add(rows, scope->topic, scope->partitions[i]);
     if (scope->count) return KAFKA_NONE;
-    int16_t error = admin_describe_topic(client, CLIENT_ANY_NODE, scope->topic, &topic);
+    enum kafka_error error = admin_describe_topic(client, CLIENT_ANY_NODE, scope->topic, &topic);
     if (!topic) return KAFKA_REQUEST_TIMED_OUT;
     for (int32_t p = 0; !error && p < topic->partitions_count; p++)
         group_rows_add(rows, scope->topic, topic->partitions[p].partition_index);
@@ -40,7 +40,7 @@ struct group_rows group_find_other_partitions(struct client *client, const struc
     return others;
 }
 
-int16_t group_find_leaders(struct client *client, struct group_rows *rows)
+enum kafka_error group_find_leaders(struct client *client, struct group_rows *rows)
 {
     for (size_t i = 0; i < rows->count; i++) rows->at[i].leader = LEADER_ABSENT;
     if (rows->count == 0) return KAFKA_NONE;
@@ -55,7 +55,7 @@ int16_t group_find_leaders(struct client *client, struct group_rows *rows)
     return KAFKA_NONE;
 }
 
-bool group_reroute(struct client *client, struct group_rows *rows, int16_t error, int64_t began_us)
+bool group_reroute(struct client *client, struct group_rows *rows, enum kafka_error error, int64_t began_us)
 {
     return kafka_error_is_retriable(error) && client_may_try_again(client, began_us) && !group_find_leaders(client, rows);
 }
@@ -89,12 +89,12 @@ static void ask_leader(struct client *client, struct group_rows *rows, int32_t l
         take_answers(rows, response);
 }
 
-int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp)
+enum kafka_error group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp)
 {
     size_t node_count = 0;
     const struct client_node *nodes = client_nodes(client, &node_count);
     int64_t began_us = client_now_us(client);
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (size_t i = 0; i < rows->count; i++) {
         rows->at[i].found = ROW_UNKNOWN;
         rows->at[i].error = KAFKA_NONE;

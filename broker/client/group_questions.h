@@ -14,7 +14,7 @@
 /* Every group of every coordinator, sorted by name. False: a coordinator did not answer, and its groups are missing. */
 bool group_list(struct client *client, struct group_listing **listings, size_t *count);
 /* Adds the groups of one broker to the list. */
-int16_t group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count);
+enum kafka_error group_list_of(struct client *client, int32_t broker, struct group_listing **listings, size_t *count);
 
 struct group_description {
     /* A group of the consumer protocol or a streams group is put in these terms, too: its assignor is the protocol. */
@@ -24,9 +24,9 @@ struct group_description {
     const struct streams_group_describe_response_groups *streams; /* NULL unless it is a streams group */
 };
 /* KAFKA_GROUP_ID_NOT_FOUND: there is no such group. */
-int16_t group_describe(struct client *client, struct slice group, struct group_description *out);
+enum kafka_error group_describe(struct client *client, struct slice group, struct group_description *out);
 /* Also finds a share group, which then has the protocol type "share". */
-int16_t group_describe_any(struct client *client, struct slice group, struct group_description *out);
+enum kafka_error group_describe_any(struct client *client, struct slice group, struct group_description *out);
 static inline bool group_is_share(const struct describe_groups_response_groups *group)
 {
     return slice_equal_str(group->protocol_type, "share");
@@ -44,31 +44,31 @@ static inline bool group_has_readers(struct slice protocol_type)
     return slice_equal_str(protocol_type, "consumer") || slice_equal_str(protocol_type, "streams");
 }
 /* Adds a row for each partition with an offset. */
-int16_t group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_fetch_offsets(struct client *client, struct slice group, struct group_rows *rows);
 /* Commits the targets of sorted rows. Each row gets the error of its partition. Returns the error of the group, or the first of a
  * partition. */
-int16_t group_commit(struct client *client, struct slice group, struct group_rows *rows);
-int16_t group_delete(struct client *client, struct slice group);
+enum kafka_error group_commit(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_delete(struct client *client, struct slice group);
 /* For a group of any kind that is known to exist. */
-int16_t group_delete_described(struct client *client, struct slice group);
+enum kafka_error group_delete_described(struct client *client, struct slice group);
 /* For sorted rows. Each row gets the error of its partition. Returns the error of the group. */
-int16_t group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_delete_offsets(struct client *client, struct slice group, struct group_rows *rows);
 /* Like group_fetch_offsets(), group_commit() and group_delete_offsets(), for a share group. The last one deletes whole topics. */
-int16_t group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
-int16_t group_commit_shares(struct client *client, struct slice group, struct group_rows *rows);
-int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_commit_shares(struct client *client, struct slice group, struct group_rows *rows);
+enum kafka_error group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows);
 
 /* Adds a row for each partition of the scope. Asks the cluster only if the scope is a whole topic. */
-int16_t group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);
+enum kafka_error group_add_scope(struct client *client, const struct group_scope *scope, struct group_rows *rows);
 /* The other partitions of the topics that sorted rows have, sorted. A topic that cannot be described adds none. */
 struct group_rows group_find_other_partitions(struct client *client, const struct group_rows *rows);
 /* Finds the leaders of sorted rows. */
-int16_t group_find_leaders(struct client *client, struct group_rows *rows);
+enum kafka_error group_find_leaders(struct client *client, struct group_rows *rows);
 /* Whether to retry a request to the rows' leaders after `error`. If so, it has waited a moment and found the leaders again. */
-bool group_reroute(struct client *client, struct group_rows *rows, int16_t error, int64_t began_us);
+bool group_reroute(struct client *client, struct group_rows *rows, enum kafka_error error, int64_t began_us);
 /* ListOffsets: OFFSETS_LATEST, OFFSETS_EARLIEST, or the first record from a time on. Sets `found` in sorted rows that have a leader.
  * Returns the first error that a row got. */
-int16_t group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
+enum kafka_error group_ask_offsets(struct client *client, struct group_rows *rows, int64_t timestamp);
 /* Gives LEADER_NONE to the rows whose leader the client does not know or has forgotten, so that no question waits for it. */
 void group_skip_silent_leaders(struct client *client, struct group_rows *rows);
 /* Sets `start` and `end` in the rows whose leader answers. */

@@ -27,7 +27,7 @@ struct group_row {
     int64_t header_due_ms;                                /* when its headers make it due for a share group; ROW_UNKNOWN */
     int64_t share_lag;                                    /* records that a share group has yet to finish; ROW_UNKNOWN */
     const struct describe_groups_response_members *owner; /* NULL: no member has the partition */
-    int16_t error;                                        /* of the last request about this partition */
+    enum kafka_error error;                               /* of the last request about this partition */
     bool reads_uncommitted;                               /* the group is known to get aborted records, too */
     bool is_at_open_transaction;                          /* only records behind the last stable offset are left */
 };

@@ -35,8 +35,8 @@ const struct consumer_group_describe_response_groups *group_convert_shares(struc
     return to;
 }
 
-int16_t admin_fetch_share_offsets(struct client *client, int32_t node, struct slice group,
-                                  struct describe_share_group_offsets_response_groups **out)
+enum kafka_error admin_fetch_share_offsets(struct client *client, int32_t node, struct slice group,
+                                           struct describe_share_group_offsets_response_groups **out)
 {
     struct describe_share_group_offsets_request_groups asked = {.group_id = group, .topics_count = -1};
     struct describe_share_group_offsets_request request = {.groups = &asked, .groups_count = 1};
@@ -47,15 +47,15 @@ int16_t admin_fetch_share_offsets(struct client *client, int32_t node, struct sl
 }
 
 /* Such a partition may well have an offset. The errors that are left out mean that it has no state. */
-static bool is_share_state_unread(int16_t error)
+static bool is_share_state_unread(enum kafka_error error)
 {
     return error && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && error != KAFKA_INVALID_REQUEST;
 }
 
-int16_t group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_fetch_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct describe_share_group_offsets_response_groups *of;
-    int16_t error = admin_fetch_share_offsets(client, CLIENT_COORDINATOR, group, &of);
+    enum kafka_error error = admin_fetch_share_offsets(client, CLIENT_COORDINATOR, group, &of);
     if (!of) return error;
     for (int32_t t = 0; t < of->topics_count; t++)
         for (int32_t p = 0; p < of->topics[t].partitions_count; p++) {
@@ -74,7 +74,7 @@ int16_t group_fetch_share_offsets(struct client *client, struct slice group, str
     return KAFKA_NONE;
 }
 
-int16_t admin_send_share_commit(struct client *client, int32_t node, const struct alter_share_group_offsets_request *request)
+enum kafka_error admin_send_share_commit(struct client *client, int32_t node, const struct alter_share_group_offsets_request *request)
 {
     const struct alter_share_group_offsets_response *altered =
         client_ask_group(client, node, request->group_id, REQUEST_ALTER_SHARE_OFFSETS, request);
@@ -84,7 +84,7 @@ int16_t admin_send_share_commit(struct client *client, int32_t node, const struc
     return client_error(client);
 }
 
-int16_t group_commit_shares(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_commit_shares(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct alter_share_group_offsets_request request = {.group_id = group};
     for (size_t i = 0; i < rows->count; i++)
@@ -102,7 +102,7 @@ int16_t group_commit_shares(struct client *client, struct slice group, struct gr
     return client_error(client);
 }
 
-int16_t group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
+enum kafka_error group_delete_share_offsets(struct client *client, struct slice group, struct group_rows *rows)
 {
     struct delete_share_group_offsets_request request = {.group_id = group};
     for (size_t i = 0; i < rows->count; i = group_rows_topic_end(rows, i))

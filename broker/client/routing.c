@@ -54,12 +54,12 @@ void *client_change(struct client *client, int32_t node, struct request_versions
 
 /* ---- coordinators ---- */
 
-bool client_is_coordinator_moving(int16_t error)
+bool client_is_coordinator_moving(enum kafka_error error)
 {
     return error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR;
 }
 
-int16_t admin_find_coordinator(struct client *client, enum admin_key_type type, struct slice key, int32_t *coordinator)
+enum kafka_error admin_find_coordinator(struct client *client, enum admin_key_type type, struct slice key, int32_t *coordinator)
 {
     struct find_coordinator_request request = {.key = key, .key_type = (int8_t)type};
     const struct find_coordinator_response *response = client_ask(client, CLIENT_ANY_NODE, REQUEST_FIND_COORDINATOR, &request);
@@ -68,7 +68,7 @@ int16_t admin_find_coordinator(struct client *client, enum admin_key_type type, 
 }
 
 /* A coordinator that is moving reports that for each partition, so the first error counts for the group. */
-static int16_t first_commit_error(const struct offset_commit_response *response)
+static enum kafka_error first_commit_error(const struct offset_commit_response *response)
 {
     for (int32_t t = 0; t < response->topics_count; t++)
         for (int32_t p = 0; p < response->topics[t].partitions_count; p++)
@@ -96,13 +96,13 @@ void admin_send_commits(struct client *client, const int32_t *coordinators, cons
 #define ERROR_OF_ONLY(response, list) (int16_t)((response)->list##_count == 1 ? (response)->list->error_code : KAFKA_UNKNOWN_SERVER_ERROR)
 
 /* Old versions have no list of groups. */
-static int16_t fetched_offsets_error(const struct offset_fetch_response *response)
+static enum kafka_error fetched_offsets_error(const struct offset_fetch_response *response)
 {
     if (response->groups_count == 0) return response->error_code;
     return ERROR_OF_ONLY(response, groups);
 }
 
-static int16_t group_error_in_response(int16_t api_key, const void *response)
+static enum kafka_error group_error_in_response(int16_t api_key, const void *response)
 {
     switch (api_key) {
     case API_DESCRIBE_GROUPS: return ERROR_OF_ONLY((const struct describe_groups_response *)response, groups);
@@ -127,10 +127,10 @@ static bool is_group_change(int16_t api_key)
 }
 
 /* Sets *response if one comes. */
-static int16_t try_coordinator(struct client *client, int32_t node, struct slice group, struct request_versions kind, const void *request,
-                               void **response)
+static enum kafka_error try_coordinator(struct client *client, int32_t node, struct slice group, struct request_versions kind,
+                                        const void *request, void **response)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (node == CLIENT_COORDINATOR) error = admin_find_coordinator(client, ADMIN_KEY_GROUP, group, &node);
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) return client_judge(client, error, SLICE_NULL);
     if (error && !client_failure(client)) client_complain(client, "the group has no coordinator: %s", kafka_error_message(error));

@@ -155,13 +155,12 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
     cc->refusal_count++;
     if (is_final_refusal(cc, error)) {
         cc->is_refused = true;
-        log_line(env_logger(cc->env), LOG_WARN, "broker", "the controller refuses this broker: %s: %s", kafka_error_name((int16_t)error),
-                 text);
+        log_line(env_logger(cc->env), LOG_WARN, "broker", "the controller refuses this broker: %s: %s", kafka_error_name(error), text);
         if (cc->options.on_refused) cc->options.on_refused(cc->options.user, (enum kafka_error)error, text);
         return;
     }
     if (cc->refusal_count == 1)
-        log_line(env_logger(cc->env), LOG_WARN, "broker", "registration: %s: %s; retrying", kafka_error_name((int16_t)error), text);
+        log_line(env_logger(cc->env), LOG_WARN, "broker", "registration: %s: %s; retrying", kafka_error_name(error), text);
     controller_rpc_failed(&cc->registration, now_us);
 }
 

@@ -33,7 +33,7 @@ static bool is_word(struct slice text)
 static void answer_error(struct call *call, enum kafka_error error)
 {
     struct api_versions_response_api_keys key = {0};
-    struct api_versions_response response = {.error_code = (int16_t)error, .finalized_features_epoch = -1};
+    struct api_versions_response response = {.error_code = error, .finalized_features_epoch = -1};
     if (error == KAFKA_UNSUPPORTED_VERSION) {
         /* Answer in version 0, with a single row for ApiVersions: clients ask again with the greatest version there. franz-go does so only
          * if there is no other row. */

@@ -5,7 +5,7 @@
 
 bool call_fill_refusal(struct call *call, const void *message, enum kafka_error error, struct slice text, void *response)
 {
-    return refusal_fill(call->api_key, call->api_version, message, (int16_t)error, text, &call->arena, response);
+    return refusal_fill(call->api_key, call->api_version, message, error, text, &call->arena, response);
 }
 
 /* Where Kafka's refusal is not made of the defaults of the fields. */

@@ -115,7 +115,7 @@ static void answer_altered(struct call *call, void *state, struct slice told)
             response.responses[i] = passed.responses[at++];
             continue;
         }
-        response.responses[i] = (struct alter_configs_response_responses){.error_code = (int16_t)a->refusals[i].error,
+        response.responses[i] = (struct alter_configs_response_responses){.error_code = a->refusals[i].error,
                                                                           .error_message = a->refusals[i].message,
                                                                           .resource_type = resource->resource_type,
                                                                           .resource_name = resource->resource_name};
@@ -162,7 +162,7 @@ static void answer_incrementally_altered(struct call *call, void *state, struct 
             response.responses[i] = passed.responses[at++];
             continue;
         }
-        response.responses[i] = (struct incremental_alter_configs_response_responses){.error_code = (int16_t)a->refusals[i].error,
+        response.responses[i] = (struct incremental_alter_configs_response_responses){.error_code = a->refusals[i].error,
                                                                                       .error_message = a->refusals[i].message,
                                                                                       .resource_type = resource->resource_type,
                                                                                       .resource_name = resource->resource_name};

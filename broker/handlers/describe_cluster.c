@@ -76,7 +76,7 @@ static void fill_cluster_partition(struct call *call, const struct image_topic *
 {
     const struct image_partition *partition = &topic->partitions[index];
     struct partition_view view = partition_view(call, topic, index, KAFKA_LISTENER_NOT_FOUND);
-    *out = (struct describe_topic_partitions_response_partitions){.error_code = (int16_t)view.error,
+    *out = (struct describe_topic_partitions_response_partitions){.error_code = view.error,
                                                                   .partition_index = index,
                                                                   .leader_id = view.leader_id,
                                                                   .leader_epoch = view.leader_epoch,

@@ -27,7 +27,7 @@ static enum request_progress refuse_action(struct request *request, const Skiff_
     if (error == KAFKA_INVALID_TXN_STATE)
         return fault_admin_refuse(request, not_found, "'%s' has no open transaction: one begins when the producer has flushed a record",
                                   action->transactional_id);
-    return fault_admin_refuse(request, error, "%s", kafka_error_message((int16_t)error));
+    return fault_admin_refuse(request, error, "%s", kafka_error_message(error));
 }
 
 static void end_action_call(struct action_call *call, enum kafka_error error, const char *member)

@@ -62,7 +62,7 @@ static void fill_aborted_txns(struct call *call, const struct plog_aborted *from
 static void fill_fetch_partition(struct fetch_call *f, const struct fetch_result *from, struct fetch_response_partitions *to)
 {
     *to = (struct fetch_response_partitions){.partition_index = from->partition,
-                                             .error_code = (int16_t)from->error,
+                                             .error_code = from->error,
                                              .high_watermark = from->high_watermark,
                                              .last_stable_offset = from->last_stable_offset,
                                              .log_start_offset = from->log_start_offset,
@@ -205,7 +205,7 @@ static void review_fetch_faults(struct fetch_call *f, struct fetch_response *res
 static void on_fetched(struct replica_fetch *fetch, int64_t)
 {
     struct fetch_call *f = CONTAINER_OF(fetch, struct fetch_call, fetch);
-    struct fetch_response response = {.error_code = (int16_t)fetch->error, .session_id = fetch->answer_session_id};
+    struct fetch_response response = {.error_code = fetch->error, .session_id = fetch->answer_session_id};
     end_wait(f);
     call_resume(f->call);
     if (!can_name_results(f)) response = (struct fetch_response){.error_code = KAFKA_FETCH_SESSION_ID_NOT_FOUND};

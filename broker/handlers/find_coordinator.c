@@ -18,7 +18,7 @@ static void refuse_coordinator(struct find_coordinator_response_coordinators *to
 {
     to->node_id = to->port = -1;
     to->host = SLICE_LITERAL("");
-    to->error_code = (int16_t)error;
+    to->error_code = error;
     to->error_message = text ? slice_str(text) : error_text(error);
 }
 

@@ -17,7 +17,7 @@ struct forward_call {
 
 /* ---- answers when there is no controller --------------------------------------------------------------------------- */
 
-static void create_topics_error(struct call *call, const struct create_topics_request *request, int16_t error, struct slice text)
+static void create_topics_error(struct call *call, const struct create_topics_request *request, enum kafka_error error, struct slice text)
 {
     struct create_topics_response response = {.topics_count = request->topics_count};
     response.topics = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response.topics);
@@ -31,7 +31,7 @@ static void create_topics_error(struct call *call, const struct create_topics_re
     call_respond(call, &response);
 }
 
-static void delete_topics_error(struct call *call, const struct delete_topics_request *request, int16_t error, struct slice text)
+static void delete_topics_error(struct call *call, const struct delete_topics_request *request, enum kafka_error error, struct slice text)
 {
     bool has_ids = call->api_version >= 6;
     struct delete_topics_response response = {.responses_count = has_ids ? request->topics_count : request->topic_names_count};
@@ -47,7 +47,7 @@ static void delete_topics_error(struct call *call, const struct delete_topics_re
     call_respond(call, &response);
 }
 
-static void elect_leaders_error(struct call *call, const struct elect_leaders_request *request, int16_t error)
+static void elect_leaders_error(struct call *call, const struct elect_leaders_request *request, enum kafka_error error)
 {
     struct elect_leaders_response response = {.replica_election_results_count = max_i32(request->topic_partitions_count, 0)};
     if (call->api_version > 0) response.error_code = error;
@@ -77,7 +77,7 @@ static void respond_with_plain_error(struct call *call, const void *message, enu
 
 void respond_error(struct call *call, const void *message, enum kafka_error error, struct slice text)
 {
-    int16_t code = (int16_t)error;
+    enum kafka_error code = error;
     switch (call->api_key) {
     case API_CREATE_TOPICS: create_topics_error(call, message, code, text); break;
     case API_DELETE_TOPICS: delete_topics_error(call, message, code, text); break;

@@ -114,7 +114,7 @@ static void describe_one_group(struct call *call, const struct describe_groups_r
     if (shard) group_shard_describe(shard, group_id, call->api_version, &call->arena, out);
     const struct group *group = shard ? group_shard_find(shard, group_id) : NULL;
     if (group && request->include_rebalance_reasons) add_reasons(call, group, out);
-    if (error) out->error_code = (int16_t)error;
+    if (error) out->error_code = error;
     if (error && call->api_version >= ERROR_TEXT_FROM) out->error_message = error_text(error);
     if (!out->error_code && request->include_authorized_operations)
         out->authorized_operations = access_operations(&call->access, ACL_GROUP, group_id);
@@ -179,7 +179,7 @@ static void describe_consumer_group(struct call *call, struct slice group_id, st
     else if (shard)
         group_shard_describe_consumer(shard, group_id, &call->arena, out);
     else
-        out->error_code = (int16_t)error;
+        out->error_code = error;
     hide_group_with_denied_topics(call, out);
 }
 
@@ -243,7 +243,7 @@ enum request_progress handle_list_groups(struct call *call, const void *message)
     const struct group_coordinator *groups = call->dispatch->groups;
     struct list_groups_response response = {0};
     const struct group_shard *shard;
-    response.error_code = (int16_t)group_coordinator_check_all(groups);
+    response.error_code = group_coordinator_check_all(groups);
     if (!response.error_code) {
         response.groups = arena_calloc(&call->arena, count_groups(groups), sizeof *response.groups);
         for (uint32_t at = 0; (shard = group_coordinator_next(groups, &at));) list_shard(shard, request, &response);
@@ -270,7 +270,7 @@ static void answer_group_delete(struct group_fan *fan)
         const struct slice *names = fan->context;
         enum kafka_error error = fan->items[i].is_asked ? fan->items[i].group.request.out.deleted : KAFKA_GROUP_AUTHORIZATION_FAILED;
         response.results[i] =
-            (struct delete_groups_response_results){.group_id = names[i], .error_code = (int16_t)error, .error_message = error_text(error)};
+            (struct delete_groups_response_results){.group_id = names[i], .error_code = error, .error_message = error_text(error)};
     }
     call_respond(call, &response);
 }

@@ -138,10 +138,7 @@ static inline bool call_has_quotas(const struct call *call) { return map_count(&
 /* The part of a client's text that an error message may repeat. A longer text could make the message too long to be sent. */
 static inline struct slice shown(struct slice text) { return slice_make(text.p, text.n < CLIENT_ID_MAX ? text.n : CLIENT_ID_MAX); }
 /* The text of an error code; null for NONE. */
-static inline struct slice error_text(enum kafka_error error)
-{
-    return error ? slice_str(kafka_error_message((int16_t)error)) : SLICE_NULL;
-}
+static inline struct slice error_text(enum kafka_error error) { return error ? slice_str(kafka_error_message(error)) : SLICE_NULL; }
 
 /* Several lines of handlers.def may name the same function. C allows the repeated declarations. */
 #define HANDLER(api_key, version_min, version_max, function, operation, resource, scope)                                                   \

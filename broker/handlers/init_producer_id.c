@@ -9,7 +9,7 @@ struct init_producer_id_call {
 
 static void answer_producer_id(struct call *call, enum kafka_error error, int64_t producer_id)
 {
-    struct init_producer_id_response response = {.error_code = (int16_t)error,
+    struct init_producer_id_response response = {.error_code = error,
                                                  .producer_id = error ? -1 : producer_id,
                                                  .producer_epoch = error ? -1 : 0,
                                                  .ongoing_txn_producer_id = -1,

@@ -19,7 +19,7 @@ static enum request_progress respond_to_link_query(struct call *call, enum kafka
     struct describe_cluster_response response;
     struct buf *packed = answer ? pb_pack(&answer->base) : NULL;
     CODEC_INIT(describe_cluster_response, &response);
-    response.error_code = (int16_t)error;
+    response.error_code = error;
     response.error_message = slice_str(message);
     if (packed) response.skiff_link = buf_slice(packed);
     call_respond(call, &response);

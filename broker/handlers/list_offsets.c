@@ -31,7 +31,7 @@ static void on_listed_old_style(struct replica_list_offset *request, int64_t)
     struct list_offsets_item *item = CONTAINER_OF(request, struct list_offsets_item, request);
     struct list_offsets_response_partitions *answer = item->answer;
     int32_t *count = &answer->old_style_offsets_count;
-    answer->error_code = (int16_t)request->error;
+    answer->error_code = request->error;
     if (request->error)
         *count = 0;
     else if (request->offset >= 0 && *count < item->old_style_max && (*count == 0 || request->offset < answer->old_style_offsets[0]))
@@ -47,7 +47,7 @@ static void on_listed_old_style(struct replica_list_offset *request, int64_t)
 static void on_listed(struct replica_list_offset *request, int64_t)
 {
     struct list_offsets_item *item = CONTAINER_OF(request, struct list_offsets_item, request);
-    item->answer->error_code = (int16_t)request->error;
+    item->answer->error_code = request->error;
     item->answer->timestamp = request->found_timestamp;
     item->answer->offset = request->offset;
     if (item->owner->call->api_version >= LEADER_EPOCH_FROM) item->answer->leader_epoch = request->leader_epoch;
@@ -89,7 +89,7 @@ static void start_one(struct list_offsets_call *l, const struct list_offsets_req
     else if (!known)
         answer->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     else
-        answer->error_code = (int16_t)call_injected_error(call, topic->name);
+        answer->error_code = call_injected_error(call, topic->name);
     if (answer->error_code) return;
     struct list_offsets_item *item = arena_alloc(&call->arena, sizeof *item);
     item->answer = answer;
@@ -174,10 +174,8 @@ enum request_progress handle_offset_for_leader_epoch(struct call *call, const vo
             if (known)
                 end = replica_manager_epoch_end(call->dispatch->replicas, known->id, from->partition, from->current_leader_epoch,
                                                 from->leader_epoch);
-            to->partitions[i] = (struct offset_for_leader_epoch_response_partitions){.error_code = (int16_t)end.error,
-                                                                                     .partition = from->partition,
-                                                                                     .leader_epoch = end.leader_epoch,
-                                                                                     .end_offset = end.end_offset};
+            to->partitions[i] = (struct offset_for_leader_epoch_response_partitions){
+                .error_code = end.error, .partition = from->partition, .leader_epoch = end.leader_epoch, .end_offset = end.end_offset};
         }
     }
     call_respond(call, &response);

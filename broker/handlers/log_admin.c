@@ -24,7 +24,7 @@ static void finish_one_log_admin(struct delete_records_call *d)
 static void on_deleted(struct replica_delete_records *request, int64_t)
 {
     struct delete_records_item *item = CONTAINER_OF(request, struct delete_records_item, request);
-    item->answer->error_code = (int16_t)request->error;
+    item->answer->error_code = request->error;
     item->answer->low_watermark = request->low_watermark;
     finish_one_log_admin(item->owner);
 }
@@ -43,8 +43,8 @@ static void delete_one_log_admin(struct delete_records_call *d, const struct del
     const struct delete_records_request_partitions *from = &topic->partitions[at];
     const struct image_topic *known = image_topic_by_name(call_image(call), topic->name);
     enum kafka_error error = is_allowed ? check_topic(topic->name, known, from->partition_index) : KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    *answer = (struct delete_records_response_partitions){
-        .partition_index = from->partition_index, .low_watermark = -1, .error_code = (int16_t)error};
+    *answer =
+        (struct delete_records_response_partitions){.partition_index = from->partition_index, .low_watermark = -1, .error_code = error};
     if (error != KAFKA_NONE) return;
     struct delete_records_item *item = arena_alloc(&call->arena, sizeof *item);
     item->answer = answer;
@@ -125,7 +125,7 @@ static void describe_partition(struct call *call, struct slice name, bool is_all
     else
         error = topic ? replica_manager_check_replica(call->dispatch->replicas, topic->id, out->partition_index)
                       : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    out->error_code = (int16_t)error;
+    out->error_code = error;
     if (error == KAFKA_INVALID_TOPIC_EXCEPTION || !topic) out->error_message = error_text(error);
     if (error == KAFKA_NONE) list_producers(call, topic->id, out);
 }
@@ -245,7 +245,7 @@ static void move_topic_logs(struct call *call, struct slice path, const struct a
     out->partitions = arena_calloc(&call->arena, (size_t)topic->partitions_count, sizeof *out->partitions);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         out->partitions[i].partition_index = topic->partitions[i];
-        out->partitions[i].error_code = (int16_t)replica_manager_move(call->dispatch->replicas, topic->name, topic->partitions[i], path);
+        out->partitions[i].error_code = replica_manager_move(call->dispatch->replicas, topic->name, topic->partitions[i], path);
     }
 }
 

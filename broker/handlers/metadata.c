@@ -36,7 +36,7 @@ static void fill_metadata_partition(struct call *call, const struct image_topic 
 {
     enum kafka_error no_listener = call->api_version >= 6 ? KAFKA_LISTENER_NOT_FOUND : KAFKA_LEADER_NOT_AVAILABLE;
     struct partition_view view = partition_view(call, topic, index, no_listener);
-    *out = (struct metadata_response_partitions){.error_code = (int16_t)view.error,
+    *out = (struct metadata_response_partitions){.error_code = view.error,
                                                  .partition_index = index,
                                                  .leader_id = view.leader_id,
                                                  .leader_epoch = view.leader_epoch,
@@ -90,7 +90,7 @@ static void fill_refused_topic(struct call *call, const struct metadata_request 
                                enum kafka_error error, struct metadata_response_topics *out)
 {
     bool has_id = is_by_id(wanted);
-    *out = (struct metadata_response_topics){.error_code = (int16_t)error,
+    *out = (struct metadata_response_topics){.error_code = error,
                                              .name = !has_id                  ? wanted->name
                                                      : call->api_version < 12 ? SLICE_LITERAL("")
                                                                               : SLICE_NULL,

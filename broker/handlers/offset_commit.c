@@ -36,8 +36,8 @@ static struct offset_commit_response_topics answer_topic(struct call *call, cons
             to.partitions[i] = *next++;
             continue;
         }
-        to.partitions[i] = (struct offset_commit_response_partitions){.partition_index = from->partitions[i].partition_index,
-                                                                      .error_code = (int16_t)place->error};
+        to.partitions[i] =
+            (struct offset_commit_response_partitions){.partition_index = from->partitions[i].partition_index, .error_code = place->error};
     }
     return to;
 }
@@ -165,7 +165,7 @@ static struct offset_commit_request plain_commit_request(struct call *call, cons
 }
 
 /* Clients of each version get an error after which they try again. */
-static int16_t txn_commit_error(const struct call *call, int16_t error)
+static enum kafka_error txn_commit_error(const struct call *call, enum kafka_error error)
 {
     if (error == KAFKA_CONCURRENT_TRANSACTIONS && call->api_version < TXN_V2_FROM) error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS && call->api_version < LOADING_FROM) error = KAFKA_COORDINATOR_NOT_AVAILABLE;

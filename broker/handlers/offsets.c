@@ -37,7 +37,7 @@ refuse_offsets_topic(struct call *call, const struct offset_fetch_request_groups
                                                                                    .committed_offset = NO_OFFSET,
                                                                                    .committed_leader_epoch = -1,
                                                                                    .metadata = SLICE_LITERAL(""),
-                                                                                   .error_code = (int16_t)error};
+                                                                                   .error_code = error};
     return to;
 }
 
@@ -100,7 +100,7 @@ static void respond_groups(struct group_fan *fan)
         response.groups[i] = request->out.fetch;
         response.groups[i].group_id = context->groups[i].group_id;
         if (!fan->items[i].is_asked)
-            response.groups[i].error_code = (int16_t)context->refusals[i].of_group;
+            response.groups[i].error_code = context->refusals[i].of_group;
         else if (context->groups[i].topics_count < 0)
             keep_existing(call, request, &response.groups[i]);
         else
@@ -124,7 +124,7 @@ static struct offset_fetch_response_topics old_topic(struct call *call, const st
 }
 
 static struct offset_fetch_response_topics failed_topic(struct call *call, const struct offset_fetch_request_groups_topics *from,
-                                                        int16_t error)
+                                                        enum kafka_error error)
 {
     struct offset_fetch_response_topics to = {.name = from->name, .partitions_count = from->partition_indexes_count};
     to.partitions = arena_calloc(&call->arena, (size_t)from->partition_indexes_count, sizeof *to.partitions);
@@ -144,7 +144,7 @@ static void respond_single(struct group_fan *fan)
     const struct offset_fetch_request_groups *asked = &context->groups[0];
     struct offset_fetch_response_groups *group = &fan->items[0].group.request.out.fetch;
     if (!fan->items[0].is_asked)
-        group->error_code = (int16_t)context->refusals[0].of_group;
+        group->error_code = context->refusals[0].of_group;
     else if (asked->topics_count < 0)
         keep_existing(call, &fan->items[0].group.request, group);
     else
@@ -292,8 +292,8 @@ static struct offset_delete_response_topics deleted_topic(struct call *call, con
             to.partitions[i] = *next++;
             continue;
         }
-        to.partitions[i] = (struct offset_delete_response_partitions){.partition_index = from->partitions[i].partition_index,
-                                                                      .error_code = (int16_t)place->error};
+        to.partitions[i] =
+            (struct offset_delete_response_partitions){.partition_index = from->partitions[i].partition_index, .error_code = place->error};
     }
     return to;
 }

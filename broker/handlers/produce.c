@@ -55,12 +55,12 @@ static void add_record_errors(struct produce_call *p, const struct produce_parti
 /* The text must fit the error code that the client gets, which may be an older one (kafka_error_for()). */
 static struct slice text_for(const struct produce_call *p, enum kafka_error error)
 {
-    return slice_str(kafka_error_message(kafka_error_for(API_PRODUCE, p->call->api_version, (int16_t)error)));
+    return slice_str(kafka_error_message(kafka_error_for(API_PRODUCE, p->call->api_version, error)));
 }
 
 static void fill_answer(struct produce_call *p, const struct produce_partition *from, struct produce_response_partition_responses *to)
 {
-    to->error_code = (int16_t)from->error;
+    to->error_code = from->error;
     to->base_offset = from->base_offset;
     to->log_append_time_ms = from->append_time_ms;
     to->log_start_offset = from->log_start_offset;
@@ -102,7 +102,7 @@ static void answer_produce(struct produce_call *p)
     if (p->acks != 0) {
         add_produce_endpoints(p);
         call_respond(p->call, &p->response);
-    } else if (failed && p->call->fault && failed->error_code == (int16_t)p->call->fault->error) {
+    } else if (failed && p->call->fault && failed->error_code == p->call->fault->error) {
         request_end_connection(p->call->request); /* without a warning, because a test has asked for it */
         call_end(p->call);
     } else if (failed) {
@@ -190,7 +190,7 @@ static struct produce_refusal check_produce_right(const struct produce_call *p, 
 
 static void refuse_produce_call(struct produce_response_partition_responses *to, struct produce_refusal refusal)
 {
-    to->error_code = (int16_t)refusal.error;
+    to->error_code = refusal.error;
     to->error_message = refusal.message ? slice_str(refusal.message) : error_text(refusal.error);
 }
 

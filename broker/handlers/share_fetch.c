@@ -61,9 +61,9 @@ static void fill_share_partition(struct share_exchange *x, const struct share_pa
     const struct share_progress *acquired = &part->grant.acquired;
     *to = (struct share_fetch_response_partitions){
         .partition_index = part->target.partition,
-        .error_code = (int16_t)part->error,
+        .error_code = part->error,
         .error_message = error_text(part->error),
-        .acknowledge_error_code = (int16_t)part->ack_error,
+        .acknowledge_error_code = part->ack_error,
         .acknowledge_error_message = share_ack_text(part),
         /* The encoder does not copy the records. This slice only marks their place: on_share_records() returns the real pieces. */
         .records = part->bytes > 0 ? slice_make(part, (size_t)part->bytes) : SLICE_LITERAL(""),
@@ -153,9 +153,8 @@ static void answer_share_acknowledge(struct share_call *share, int64_t)
             response.responses[response.responses_count++] =
                 (struct share_acknowledge_response_responses){parts[i]->target.topic_id, to, 0};
         response.responses[response.responses_count - 1].partitions_count++;
-        *to = (struct share_acknowledge_response_partitions){.partition_index = parts[i]->target.partition,
-                                                             .error_code = (int16_t)parts[i]->ack_error,
-                                                             .error_message = share_ack_text(parts[i])};
+        *to = (struct share_acknowledge_response_partitions){
+            .partition_index = parts[i]->target.partition, .error_code = parts[i]->ack_error, .error_message = share_ack_text(parts[i])};
         name_share_leader(x, parts[i], &to->current_leader.leader_id, &to->current_leader.leader_epoch);
     }
     FILL_SHARE_ENDPOINTS(x, &response, share_acknowledge_response_node_endpoints);

@@ -45,7 +45,7 @@ static void describe_share_group(struct call *call, struct slice id, struct shar
     if (shard && may_see_share_topics(call, out)) return;
     CODEC_INIT(share_group_describe_response_groups, out);
     out->group_id = id;
-    out->error_code = (int16_t)(shard ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error);
+    out->error_code = shard ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error;
     if (shard) out->error_message = SLICE_LITERAL("The group has described topic(s) that the client is not authorized to describe.");
 }
 
@@ -107,7 +107,7 @@ static void answer_share_alter(struct group_fan *fan)
     for (int32_t t = 0; t < out.responses_count; t++)
         for (int32_t p = 0; p < out.responses[t].partitions_count; p++) {
             struct alter_share_group_offsets_response_partitions *to = &out.responses[t].partitions[p];
-            if (t < allowed_count && !to->error_code) to->error_code = (int16_t)(ordered++)->error;
+            if (t < allowed_count && !to->error_code) to->error_code = (ordered++)->error;
             to->error_message = error_text((enum kafka_error)to->error_code);
         }
     call_respond(fan->call, &out);
@@ -147,7 +147,7 @@ static void answer_share_erase(struct group_fan *fan)
             .topic_name = denied->topics[t].topic_name, .error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED};
     for (struct delete_share_group_offsets_response_responses *to = out.responses; to < out.responses + out.responses_count; to++) {
         for (; at < request->order.count && uuid_equal(request->order.partitions[at].topic_id, to->topic_id); at++)
-            if (request->order.partitions[at].error) to->error_code = (int16_t)request->order.partitions[at].error;
+            if (request->order.partitions[at].error) to->error_code = request->order.partitions[at].error;
         if (slice_is_null(to->error_message)) to->error_message = error_text((enum kafka_error)to->error_code);
     }
     call_respond(fan->call, &out);

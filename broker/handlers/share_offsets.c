@@ -100,7 +100,7 @@ static void on_share_summaries(struct state_batch *batch, int64_t)
     for (size_t i = 0; i < batch->count; i++) {
         const struct state_request *state = &batch->requests[i];
         bool is_missing = state->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || state->error == KAFKA_INVALID_REQUEST;
-        x->answers[i]->error_code = (int16_t)(is_missing ? KAFKA_NONE : state->error);
+        x->answers[i]->error_code = is_missing ? KAFKA_NONE : state->error;
         x->answers[i]->error_message = error_text((enum kafka_error)x->answers[i]->error_code);
         if (state->error || state->progress.start == SHARE_UNKNOWN || state->progress.over_count == SHARE_UNKNOWN) continue;
         x->answers[i]->start_offset = state->progress.start;
@@ -131,7 +131,7 @@ static bool add_offsets_topic(struct offsets_exchange *x, struct describe_share_
         to[p] = (struct describe_share_group_offsets_response_partitions){.partition_index = asked->partitions[p],
                                                                           .start_offset = -1,
                                                                           .lag = -1,
-                                                                          .error_code = (int16_t)error,
+                                                                          .error_code = error,
                                                                           .error_message = error_text(error)};
         if (!topic) continue;
         if (x->batch.count == STATE_BATCH_MAX) return false;
@@ -157,7 +157,7 @@ static bool add_offsets_group(struct offsets_exchange *x, struct describe_share_
     const struct group_shard *shard = error ? NULL : group_coordinator_shard(call->dispatch->groups, asked.group_id, &error);
     bool is_all = asked.topics_count < 0;
     *group = (struct describe_share_group_offsets_response_groups){
-        .group_id = arena_copy(&call->arena, asked.group_id), .error_code = (int16_t)error, .error_message = error_text(error)};
+        .group_id = arena_copy(&call->arena, asked.group_id), .error_code = error, .error_message = error_text(error)};
     if (!shard) return true;
     if (is_all) group_shard_share_topics(shard, &call->arena, &asked);
     group->topics = arena_calloc(&call->arena, (size_t)asked.topics_count, sizeof *group->topics);

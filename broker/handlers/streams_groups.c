@@ -101,7 +101,7 @@ static enum request_progress refuse_streams_heartbeat(struct call *call, enum ka
 {
     struct streams_group_heartbeat_response response;
     CODEC_INIT(streams_group_heartbeat_response, &response);
-    response.error_code = (int16_t)error;
+    response.error_code = error;
     response.error_message = message;
     call_respond(call, &response);
     return REQUEST_DONE;
@@ -153,7 +153,7 @@ static size_t describe_streams_group(struct call *call, struct slice id, struct 
     if (shard && !find_hidden_topic(call, out->topology)) return out->error_code ? 0 : group_shard_find(shard, id)->consumer->bytes;
     CODEC_INIT(streams_group_describe_response_groups, out);
     out->group_id = id;
-    out->error_code = (int16_t)(shard ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error);
+    out->error_code = shard ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error;
     if (shard) out->error_message = SLICE_LITERAL("The described group uses topics that the client is not authorized to describe.");
     if (error == KAFKA_UNSUPPORTED_VERSION) out->error_message = why_no_streams_groups(call);
     return 0;

@@ -88,7 +88,7 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
     if (error && error != KAFKA_TOPIC_ALREADY_EXISTS)
         log_line_limited(env_logger(creation->dispatch->env), &creation->dispatch->creation_log, now_us, "topics that could not be created",
                          "handlers", "topic %.*s was asked for and could not be created: %s", (int)creation->name_size, creation->name,
-                         kafka_error_name((int16_t)error));
+                         kafka_error_name(error));
     arena_deinit(&arena);
     creation_destroy(creation);
 }

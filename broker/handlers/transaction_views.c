@@ -16,7 +16,7 @@ static void describe_transaction(struct call *call, struct slice id, struct desc
 {
     enum kafka_error error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     const struct txn_value *value = call_may(call, id) ? txn_coordinator_find(call->dispatch->transactions, id, &error) : NULL;
-    to->error_code = (int16_t)error;
+    to->error_code = error;
     to->transactional_id = id;
     to->transaction_state = slice_str(value ? txn_state_name(value->state) : "");
     if (!value) return;
@@ -139,7 +139,7 @@ enum request_progress handle_list_transactions(struct call *call, const void *me
     if (!error) error = read_txn_filters(&listing);
     for (const struct txn_shard *shard; !error && (shard = txn_coordinator_next(coordinator, &position));)
         error = list_txn_shard(&listing, shard);
-    listing.response.error_code = (int16_t)error;
+    listing.response.error_code = error;
     if (error) listing.response.transaction_states_count = listing.response.unknown_state_filters_count = 0;
     if (!error && listing.request->skiff_include_offices)
         producer_search_name_offices(txn_coordinator_shell(coordinator), &call->arena, &listing.response);

@@ -57,7 +57,7 @@ static enum request_progress ask_txn_coordinator(struct call *call, const struct
 static void answer_txn_init(const struct txn_fan *fan)
 {
     const struct txn_request *done = &fan->items[0].request;
-    const struct init_producer_id_response response = {.error_code = (int16_t)done->error,
+    const struct init_producer_id_response response = {.error_code = done->error,
                                                        .producer_id = done->granted.id,
                                                        .producer_epoch = done->granted.epoch,
                                                        .ongoing_txn_producer_id = -1,
@@ -78,7 +78,7 @@ static void answer_end_txn(const struct txn_fan *fan)
 {
     const struct txn_request *done = &fan->items[0].request;
     const struct end_txn_response response = {
-        .error_code = (int16_t)done->error, .producer_id = done->granted.id, .producer_epoch = done->granted.epoch};
+        .error_code = done->error, .producer_id = done->granted.id, .producer_epoch = done->granted.epoch};
     call_respond(fan->call, &response);
 }
 
@@ -102,7 +102,7 @@ static void answer_add_offsets(const struct txn_fan *fan)
         topic_creation_start(fan->call->dispatch, SLICE_LITERAL(OFFSETS_TOPIC));
         error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
-    call_respond(fan->call, &(struct add_offsets_to_txn_response){.error_code = (int16_t)error});
+    call_respond(fan->call, &(struct add_offsets_to_txn_response){.error_code = error});
 }
 
 enum request_progress handle_add_offsets_to_txn(struct call *call, const void *message)
@@ -149,7 +149,7 @@ static struct add_partitions_to_txn_response_results_by_transaction added_result
         topics[t].results_by_partition_count = asked.topics[t].partitions_count;
         for (int32_t p = 0; p < asked.topics[t].partitions_count; p++, at++) {
             rows[at].partition_index = asked.topics[t].partitions[p];
-            rows[at].partition_error_code = (int16_t)txn_call_error_at(&fan->items[item], at);
+            rows[at].partition_error_code = txn_call_error_at(&fan->items[item], at);
         }
     }
     return (struct add_partitions_to_txn_response_results_by_transaction){asked.transactional_id, topics, asked.topics_count};

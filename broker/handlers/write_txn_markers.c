@@ -23,7 +23,7 @@ struct requested_marker {
 static void on_requested_marker(struct replica_marker *marker, int64_t)
 {
     struct markers_call *m = marker->user;
-    CONTAINER_OF(marker, struct requested_marker, marker)->answer->error_code = (int16_t)marker->error;
+    CONTAINER_OF(marker, struct requested_marker, marker)->answer->error_code = marker->error;
     if (--m->pending > 0) return;
     m->call->dispatch->marker_bytes -= m->bytes;
     call_respond(m->call, &m->response);
@@ -62,7 +62,7 @@ static void take_marker_topic(struct markers_call *m, const struct write_txn_mar
     for (int32_t i = 0; i < to->partitions_count; i++) {
         to->partitions[i].partition_index = from->partition_indexes[i];
         enum kafka_error error = begin_requested_marker(m, marker, topic, &to->partitions[i]);
-        to->partitions[i].error_code = (int16_t)error;
+        to->partitions[i].error_code = error;
         m->pending += error == KAFKA_NONE;
     }
 }

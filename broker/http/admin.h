@@ -44,7 +44,7 @@ struct admin_options {
 };
 
 /* Listens and answers at once. On an error `reason` says what, where and what to do. */
-NODISCARD enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX]);
+enum err admin_open(const struct admin_options *options, struct admin **out, char reason[static CONFIG_LINE_MAX]);
 /* The ports of admin.http.listener and admin.http.console.listener, which the system may have chosen. 0: there is none. */
 uint16_t admin_port(const struct admin *admin);
 uint16_t admin_console_port(const struct admin *admin);

@@ -7,7 +7,6 @@
 
 /* `listener` is HOST:PORT, from `setting`. Port 0: the system chooses. No host: all interfaces, with IPv4. On an error `reason` says what
  * is wrong and what to do. */
-NODISCARD enum err http_listen(const char *setting, const char *listener, struct listen_sockets *sockets,
-                               char reason[static CONFIG_LINE_MAX]);
+enum err http_listen(const char *setting, const char *listener, struct listen_sockets *sockets, char reason[static CONFIG_LINE_MAX]);
 
 #endif

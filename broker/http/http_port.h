@@ -20,8 +20,7 @@ struct http_port {
 
 /* With `is_implicit`, a busy port gives way to a free one, and libmicrohttpd is loaded only for a visitor. On an error `reason` says what,
  * where and what to do. */
-NODISCARD enum err http_port_open(struct http_port *port, const struct config *config, bool is_implicit,
-                                  char reason[static CONFIG_LINE_MAX]);
+enum err http_port_open(struct http_port *port, const struct config *config, bool is_implicit, char reason[static CONFIG_LINE_MAX]);
 /* No connection comes any more; http_server_stop() ends the others. The port need not have been opened. */
 void http_port_stop_listening(struct http_port *port);
 

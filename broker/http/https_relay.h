@@ -21,14 +21,14 @@ struct https_relay_options {
 };
 
 /* Runs on a thread of its own, with the ssl settings of `http`. On an error `reason` says what is wrong and what to do. */
-NODISCARD enum err https_relay_open(const struct https_relay_options *options, const struct http_port_config *http,
-                                    struct https_relay **out, uint16_t *port, char reason[static CONFIG_LINE_MAX]);
+enum err https_relay_open(const struct https_relay_options *options, const struct http_port_config *http, struct https_relay **out,
+                          uint16_t *port, char reason[static CONFIG_LINE_MAX]);
 /* NULL is a no-op. */
 void https_relay_close(struct https_relay *relay);
 
 /* The same on the caller's loop, which must not run during these two calls. `tls` NULL: the bytes are passed on as they are. */
-NODISCARD enum err https_relay_attach(const struct https_relay_options *options, struct io *io, struct env_tls *tls, bool is_tls_optional,
-                                      struct https_relay **out, uint16_t *port);
+enum err https_relay_attach(const struct https_relay_options *options, struct io *io, struct env_tls *tls, bool is_tls_optional,
+                            struct https_relay **out, uint16_t *port);
 /* On the relay's thread. */
 void https_relay_close_connections(struct https_relay *relay);
 /* NULL is a no-op. */

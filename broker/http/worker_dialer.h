@@ -39,7 +39,7 @@ static inline bool worker_dialer_acts_for_user(const struct worker_dialer *diale
 bool worker_dialer_read_client_config(struct worker_dialer *dialer);
 
 /* Replaces an address that the worker has named by the one to dial. */
-NODISCARD enum err worker_dialer_find(struct worker_dialer *dialer, struct dial_target *target);
+enum err worker_dialer_find(struct worker_dialer *dialer, struct dial_target *target);
 /* A socket whose other end this node's own broker or controller serves, or -1. */
 int worker_dialer_open_own(struct worker_dialer *dialer, const struct dial_target *target);
 /* NULL: `failure` says why. */

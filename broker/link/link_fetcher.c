@@ -55,7 +55,7 @@ static void verify_again(struct link_partition *part)
     if (copy_is_halted(&part->copy)) links_tick_by(link->links, link_now_us(link));
 }
 
-static void on_member_error(struct link_partition *part, int16_t error)
+static void on_member_error(struct link_partition *part, enum kafka_error error)
 {
     part->problem = kafka_error_name(error);
     verify_again(part);

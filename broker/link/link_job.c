@@ -48,7 +48,7 @@ void link_job_fail(struct link_job *job, const char *format, ...)
     va_end(arguments);
 }
 
-bool link_job_check(struct link_job *job, int16_t error, const char *what, struct slice name)
+bool link_job_check(struct link_job *job, enum kafka_error error, const char *what, struct slice name)
 {
     if (error) link_job_fail(job, "%s%.*s: %s", what, SLICE_ARG(name), kafka_error_name(error));
     return !error;
@@ -64,7 +64,7 @@ void link_job_note(struct link_job *job, struct slice text)
     if (job->findings.n_notes < JOB_NOTES_MAX) PB_ADD(&job->arena, &job->findings, notes, arena_text(&job->arena, text));
 }
 
-void link_job_note_error(struct link_job *job, const char *what, int16_t error, struct slice message)
+void link_job_note_error(struct link_job *job, const char *what, enum kafka_error error, struct slice message)
 {
     if (error) link_job_note(job, arena_explain(&job->arena, "%s: %s %.*s", what, kafka_error_name(error), QUOTE_ARG(message)));
 }

@@ -44,13 +44,13 @@ void link_job_describe(const struct link_job *job, struct arena *arena, Skiff__L
 
 void link_job_fail(struct link_job *job, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Fails the round unless `error` is 0, and returns whether it is. */
-bool link_job_check(struct link_job *job, int16_t error, const char *what, struct slice name);
+bool link_job_check(struct link_job *job, enum kafka_error error, const char *what, struct slice name);
 /* Something is not copied, so the link is not healthy. The round goes on. */
 void link_job_add_problem(struct link_job *job, struct slice text);
 /* A remark for the status. The round goes on. */
 void link_job_note(struct link_job *job, struct slice text);
 /* The same, unless `error` is 0. */
-void link_job_note_error(struct link_job *job, const char *what, int16_t error, struct slice message);
+void link_job_note_error(struct link_job *job, const char *what, enum kafka_error error, struct slice message);
 /* Runs this step again after a moment. */
 void link_job_repeat(struct link_job *job);
 

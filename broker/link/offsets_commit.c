@@ -26,14 +26,14 @@ static uint64_t hash_commit_offset(struct slice topic, const struct offset_commi
 
 /* ---- responses ---- */
 
-static const char *advice_on_commit_error(int16_t error)
+static const char *advice_on_commit_error(enum kafka_error error)
 {
     if (error == KAFKA_OFFSET_METADATA_TOO_LARGE) return ". Raise offset.metadata.max.bytes here";
     return error == KAFKA_GROUP_ID_NOT_FOUND ? ". A group of another type has that name here, so delete that group" : "";
 }
 
 /* An error that will stay concerns only this group, and must not stop the others. */
-static void end_group_commit(struct link_job *job, const struct group_commit *commit, int16_t error)
+static void end_group_commit(struct link_job *job, const struct group_commit *commit, enum kafka_error error)
 {
     struct link_group *group = commit->group;
     bool has_members = error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_ILLEGAL_GENERATION || error == KAFKA_REBALANCE_IN_PROGRESS ||
@@ -59,7 +59,7 @@ static void end_group_commit(struct link_job *job, const struct group_commit *co
     group->compared_us = error || commit->is_ahead ? 0 : link_now_us(job->link);
 }
 
-static int16_t worse_commit_error(int16_t known, int16_t next)
+static enum kafka_error worse_commit_error(int16_t known, int16_t next)
 {
     return (int16_t)(!known || kafka_error_is_retriable(next) ? next : known);
 }
@@ -67,7 +67,7 @@ static int16_t worse_commit_error(int16_t known, int16_t next)
 static void on_link_commit(struct link_job *job, void *commit, const void *message)
 {
     const struct offset_commit_response *response = message;
-    int16_t error = 0;
+    enum kafka_error error = 0;
     CODEC_EACH (topic, response, topics)
         CODEC_EACH (partition, topic, partitions) error = worse_commit_error(error, partition->error_code);
     end_group_commit(job, commit, error);
@@ -76,7 +76,7 @@ static void on_link_commit(struct link_job *job, void *commit, const void *messa
 static void on_link_share_commit(struct link_job *job, void *commit, const void *message)
 {
     const struct alter_share_group_offsets_response *response = message;
-    int16_t error = response->error_code;
+    enum kafka_error error = response->error_code;
     CODEC_EACH (topic, response, responses)
         CODEC_EACH (partition, topic, partitions) error = worse_commit_error(error, partition->error_code);
     end_group_commit(job, commit, error);
@@ -148,7 +148,7 @@ static void on_own_share_offsets(struct link_job *job, void *context, const void
     const struct describe_share_group_offsets_response *response = message;
     struct group_commit *commit = context;
     const struct offset_commit_request all = commit->request;
-    int16_t error = (int16_t)(response->groups_count == 1 ? response->groups->error_code : KAFKA_UNKNOWN_SERVER_ERROR);
+    enum kafka_error error = response->groups_count == 1 ? response->groups->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     struct map starts; /* hash_commit_place() -> the start offset here */
     uint64_t hash = 0;
     map_init(&starts, 0);

@@ -173,7 +173,7 @@ void offsets_begin_snapshot(struct link_job *job)
 
 /* ---- their offsets ---- */
 
-static bool is_group_readable(struct link_job *job, const struct link_group *group, int16_t error)
+static bool is_group_readable(struct link_job *job, const struct link_group *group, enum kafka_error error)
 {
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED)
         link_job_note(job, arena_explain(&job->arena, "group %s is not copied: the link lacks Describe on it", group->name));

@@ -33,7 +33,7 @@ bool rest_is_wanted(const struct config *config);
 NODISCARD bool rest_check(const struct config *config, const struct listeners *listeners, struct env *env, struct listener_config *listener,
                           char reason[static CONFIG_LINE_MAX]);
 /* Takes the port. On an error `reason` says what is wrong and what to do. */
-NODISCARD enum err rest_open(const struct rest_options *options, struct rest **out, char reason[static CONFIG_LINE_MAX]);
+enum err rest_open(const struct rest_options *options, struct rest **out, char reason[static CONFIG_LINE_MAX]);
 /* With the port that it has taken. */
 const struct listener_config *rest_listener(const struct rest *rest);
 /* How much of its memory the catalog takes. Any thread may read it. */

@@ -102,7 +102,7 @@ struct rest {
 
 /* ---- rest_http.c ---- */
 
-NODISCARD enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX]);
+enum err rest_http_open(struct rest *rest, char reason[static CONFIG_LINE_MAX]);
 /* After the loop has ended. */
 void rest_http_close(struct rest *rest);
 /* On the loop: the visit goes back to libmicrohttpd's thread, with its answer, or without one to be read to its end. */

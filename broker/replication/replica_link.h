@@ -25,14 +25,13 @@ struct linked_log {
 /* False: the leadership has ended. */
 NODISCARD bool linked_log_describe(const struct linked_leader *leader, struct linked_log *log);
 /* Reads the header of the last batch. ERR_NOT_FOUND: it is deleted. ERR_AGAIN: as in plog_read(). */
-NODISCARD enum err linked_log_last_batch(const struct linked_leader *leader, struct record_batch *head, struct plog_want *want);
+enum err linked_log_last_batch(const struct linked_leader *leader, struct record_batch *head, struct plog_want *want);
 
 /* The next two need `takes_batches`. This one moves a log that has never had a batch up to `offset`. */
 void linked_log_begin_at(const struct linked_leader *leader, int64_t offset);
 /* Appends whole batches that lie in `buf`, perhaps only the first ones. ERR_AGAIN: the rest follows a gap, and is taken when the log has
  * noted that the source is compacted up to `source_end`. */
-NODISCARD enum err linked_log_append(const struct linked_leader *leader, struct buf *buf, struct slice batches, int64_t source_end,
-                                     size_t *bytes);
+enum err linked_log_append(const struct linked_leader *leader, struct buf *buf, struct slice batches, int64_t source_end, size_t *bytes);
 
 /* A broker whose replica may have batches that the leader lacks, because it has not fetched in this leader epoch; or NO_BROKER. */
 int32_t linked_log_unmatched_broker(const struct linked_leader *leader);

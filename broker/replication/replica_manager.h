@@ -109,8 +109,8 @@ extern const struct replica_manager_options replica_manager_options_default;
 /* Opens the log directories and recovers the logs in them, waiting for the disk. On an error *reason (REPLICA_REASON_MAX bytes)
  * says what, where and what to do, and *out is NULL. The image must outlive the manager, which only reads it. */
 #define REPLICA_REASON_MAX 512
-NODISCARD enum err replica_manager_create(struct env *env, const struct replica_manager_options *options, const struct image *image,
-                                          struct replica_manager **out, char reason[REPLICA_REASON_MAX]);
+enum err replica_manager_create(struct env *env, const struct replica_manager_options *options, const struct image *image,
+                                struct replica_manager **out, char reason[REPLICA_REASON_MAX]);
 /* Sets the channel for ISR proposals. To be called before the first metadata. */
 void replica_manager_set_channel(struct replica_manager *manager, struct controller_channel *channel);
 const struct peer_network *replica_manager_network(const struct replica_manager *manager);

@@ -22,7 +22,7 @@ static inline struct tier_part *tier_part(const struct replica *replica) { retur
 
 struct tiers *tiers_create(struct replica_manager *manager);
 /* Opens the store, if the options name one. */
-NODISCARD enum err tiers_open(struct tiers *tiers, char reason[static REPLICA_REASON_MAX]);
+enum err tiers_open(struct tiers *tiers, char reason[static REPLICA_REASON_MAX]);
 /* To be called when settings of brokers have changed. */
 void tiers_configure(struct tiers *tiers);
 /* To be called when the metadata has changed. */
@@ -80,11 +80,10 @@ enum tier_finding replica_tier_look_for(const struct replica *replica, int64_t e
 /* Whether replica_tier_read() would have to wait. */
 bool replica_tier_must_wait(const struct replica *replica, int64_t offset);
 /* As tier_read(). ERR_NOT_FOUND: the next record is in the local log. */
-NODISCARD enum err replica_tier_read(const struct replica *replica, struct plog_read *read, bool wants_every_batch,
-                                     struct plog_aborted *aborted);
+enum err replica_tier_read(const struct replica *replica, struct plog_read *read, bool wants_every_batch, struct plog_aborted *aborted);
 /* ERR_NOT_FOUND: the local log has the answer, if there is one. */
-NODISCARD enum err replica_tier_find_timestamp(const struct replica *replica, int64_t timestamp_ms, struct plog_found_offset *out);
-NODISCARD enum err replica_tier_max_timestamp(const struct replica *replica, int64_t *timestamp_ms);
+enum err replica_tier_find_timestamp(const struct replica *replica, int64_t timestamp_ms, struct plog_found_offset *out);
+enum err replica_tier_max_timestamp(const struct replica *replica, int64_t *timestamp_ms);
 /* These two do not wait: they know only what is in memory. -1, false: unknown. */
 int32_t replica_tier_epoch_at(const struct replica *replica, int64_t offset);
 bool replica_tier_epoch_end(const struct replica *replica, int32_t epoch, int32_t *found_epoch, int64_t *end_offset);

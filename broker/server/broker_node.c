@@ -182,7 +182,7 @@ void broker_node_on_refused(struct broker_node *node, enum kafka_error error, co
               "controller.quorum.voters, or choose other log.dirs"
             : "";
     (void)snprintf(node->refusal, sizeof node->refusal, "the controller refuses broker %d: %s (%s)%s", config_node_id(node->options.config),
-                   message && *message ? message : kafka_error_message((int16_t)error), kafka_error_name((int16_t)error), way_out);
+                   message && *message ? message : kafka_error_message(error), kafka_error_name(error), way_out);
     node->refusal_error = error;
     shard_round(node, take_refusal, end_after_refusal);
 }

@@ -52,10 +52,10 @@ struct broker_node_options {
 
 /* Checks that the listeners can be opened; they are opened only when the broker has registered. On an error `reason` says what is wrong,
  * where, and what to do. */
-NODISCARD enum err broker_node_create(struct env *env, const struct broker_node_options *options, struct broker_node **out,
-                                      char reason[static CONFIG_LINE_MAX]);
+enum err broker_node_create(struct env *env, const struct broker_node_options *options, struct broker_node **out,
+                            char reason[static CONFIG_LINE_MAX]);
 /* Recovers the logs, and blocks on the disk meanwhile. Metadata may come only afterwards. After an error, destroy the node. */
-NODISCARD enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LINE_MAX]);
+enum err broker_node_open(struct broker_node *node, char reason[static CONFIG_LINE_MAX]);
 /* Controlled shutdown. The node goes on while its leaderships move to other brokers, for at most timeout_ms. Then it flushes everything
  * and marks the logs clean. Calls `stopped` when that is done and the last answers have left: destroy the node then. */
 void broker_node_stop(struct broker_node *node, int64_t timeout_ms, void (*stopped)(void *user, bool is_clean), void *user);

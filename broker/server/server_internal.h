@@ -102,9 +102,9 @@ void broker_node_on_refused(struct broker_node *node, enum kafka_error error, co
 /* ---- broker_shard.c ---- */
 
 /* Reads keys and certificates. Sets node->shards[index] in any case. */
-NODISCARD enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t index, char reason[static CONFIG_LINE_MAX]);
+enum err broker_shard_create(struct broker_node *node, struct env *env, uint32_t index, char reason[static CONFIG_LINE_MAX]);
 /* Recovers its logs, and blocks on the disk meanwhile. */
-NODISCARD enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_names *dirs, char reason[static CONFIG_LINE_MAX]);
+enum err broker_shard_open(struct broker_shard *shard, const struct log_dir_names *dirs, char reason[static CONFIG_LINE_MAX]);
 /* Leaves the update to the caller. */
 void broker_shard_take_update(struct broker_shard *shard, const struct metadata_update *update, int64_t now_us);
 /* The process must end. */

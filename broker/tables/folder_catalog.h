@@ -17,7 +17,7 @@ struct folder_catalog {
 
 void folder_catalog_init(struct folder_catalog *folder, struct table_world *world, const char *root);
 /* The names of the folders, in the arena. */
-NODISCARD enum err folder_catalog_list(struct folder_catalog *folder, struct arena *arena, const char ***names, size_t *count);
+enum err folder_catalog_list(struct folder_catalog *folder, struct arena *arena, const char ***names, size_t *count);
 /* The number in the key of a metadata file, or 0. */
 int64_t folder_catalog_version_of(struct slice key);
 /* What follows `location` and a slash in `path`; null if the path is elsewhere. Engines spell one place in several ways. */

@@ -45,7 +45,7 @@ struct table_round {
 /* ---- table_view.c ---- */
 
 /* ERR_NOT_FOUND: there is no table. After an error the view is empty. */
-NODISCARD enum err table_view_load(struct table_round *round, struct table_view *view);
+enum err table_view_load(struct table_round *round, struct table_view *view);
 void table_view_deinit(struct table_view *view);
 NODISCARD bool table_create(struct table_round *round);
 

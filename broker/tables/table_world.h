@@ -66,11 +66,10 @@ bool world_fail(struct table_world *world, const char *format, ...) PRINTF_LIKE(
 /* ---- objects below a location. Each function sets the reason after an error. ---- */
 
 /* Takes the reference to `bytes`. With `is_new`, ERR_STALE says that the object exists; a store that cannot tell fails. */
-NODISCARD enum err world_put(struct table_world *world, const char *location, const char *key, struct buf *bytes, bool is_new);
-NODISCARD enum err world_get(struct table_world *world, const char *location, const char *key, int64_t bytes_max, struct buf **out);
+enum err world_put(struct table_world *world, const char *location, const char *key, struct buf *bytes, bool is_new);
+enum err world_get(struct table_world *world, const char *location, const char *key, int64_t bytes_max, struct buf **out);
 /* Calls `each` for the keys in `folder` that are above `after`, in byte order, until it returns false. */
 typedef bool world_key_fn(void *user, struct slice key);
-NODISCARD enum err world_list(struct table_world *world, const char *location, const char *folder, const char *after, world_key_fn *each,
-                              void *user);
+enum err world_list(struct table_world *world, const char *location, const char *folder, const char *after, world_key_fn *each, void *user);
 
 #endif

@@ -59,14 +59,14 @@ struct config {
 void config_init(struct config *config, void (*on_warning)(void *user, const char *line), void *user);
 void config_deinit(struct config *config);
 /* `file` is the name of the file, for messages. */
-NODISCARD enum err config_load(struct config *config, const char *file, struct slice text);
+enum err config_load(struct config *config, const char *file, struct slice text);
 /* Takes one "key=value". An error calls it an override. */
-NODISCARD enum err config_override(struct config *config, const char *assignment);
+enum err config_override(struct config *config, const char *assignment);
 /* Fills in the placeholders of config.providers, and checks these values. */
-NODISCARD enum err config_fill(struct config *config, const struct provider_reader *reader);
+enum err config_fill(struct config *config, const struct provider_reader *reader);
 struct providers config_providers(const struct config *config);
 /* Turns old names into new ones, and refuses settings that contradict each other. */
-NODISCARD enum err config_finish(struct config *config);
+enum err config_finish(struct config *config);
 /* Makes relative paths begin at `directory`, so that they can be used from anywhere. */
 void config_resolve_paths(struct config *config, const char *directory);
 

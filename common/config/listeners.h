@@ -53,10 +53,10 @@ struct listeners {
  * where, and what to do. Without controller.quorum.voters a broker has no voters here, and a controller only itself, by default on a port
  * of the loopback interface. A node that is only a controller has no other listener than that for controllers; one that is only a broker
  * has none for controllers. */
-NODISCARD enum err listeners_parse(struct listeners *listeners, const struct config *config, const char *local_host,
-                                   char reason[static CONFIG_LINE_MAX]);
+enum err listeners_parse(struct listeners *listeners, const struct config *config, const char *local_host,
+                         char reason[static CONFIG_LINE_MAX]);
 /* Whether controller.quorum.bootstrap.servers is a list of addresses. */
-NODISCARD enum err listeners_check_seeds(const struct config *config, char reason[static CONFIG_LINE_MAX]);
+enum err listeners_check_seeds(const struct config *config, char reason[static CONFIG_LINE_MAX]);
 /* Says what is wrong with a host name; NULL if a client can look it up. */
 const char *listeners_explain_host(struct slice host);
 const struct listener_config *listeners_find(const struct listeners *listeners, struct slice name);

@@ -9,7 +9,7 @@ void direct_write_cancel(struct env_file *file);
 bool direct_write_is_due(struct env_file *file);
 /* The write that waits for a commit of the file, or NULL. The caller runs and destroys it. */
 struct direct_write *direct_write_take(struct env_file *file);
-NODISCARD enum err direct_write_run(struct direct_write *write);
+enum err direct_write_run(struct direct_write *write);
 void direct_write_destroy(struct direct_write *write);
 /* No write may be running. */
 void direct_buffers_destroy(struct io *io);

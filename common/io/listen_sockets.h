@@ -17,7 +17,7 @@ struct listen_sockets {
 
 /* `host` is an address, a name, or "" for all interfaces. Port 0: the system chooses one that is free on all addresses. `tune` is NULL, or
  * sets options on each socket before it listens. After an error nothing is open. */
-NODISCARD enum err listen_sockets_open(struct listen_sockets *sockets, const char *host, uint16_t port, int backlog, void (*tune)(int fd));
+enum err listen_sockets_open(struct listen_sockets *sockets, const char *host, uint16_t port, int backlog, void (*tune)(int fd));
 /* Closes the sockets. The caller takes one over by setting its entry to -1. */
 void listen_sockets_close(struct listen_sockets *sockets);
 

@@ -62,8 +62,8 @@ struct s3_place {
     const char *origin, *host; /* with and without the scheme */
     const char *bucket_path;   /* empty if the host names the bucket */
 };
-NODISCARD enum err s3_place_find(struct arena *arena, const struct store_options *options, struct s3_place *place,
-                                 char reason[static STORE_REASON_MAX]);
+enum err s3_place_find(struct arena *arena, const struct store_options *options, struct s3_place *place,
+                       char reason[static STORE_REASON_MAX]);
 
 /* ---- aws_http.c ---------------------------------------------------------------------------------------------------- */
 
@@ -99,7 +99,7 @@ struct aws_exchange {
 void aws_add_header(struct aws_exchange *exchange, const char *name, const char *value);
 static inline bool aws_is_success(const struct aws_exchange *exchange) { return exchange->status >= 200 && exchange->status < 300; }
 /* ERR_OK: there is an answer, of any status. `session` keeps the connection; it begins as NULL. */
-NODISCARD enum err aws_perform(struct aws_exchange *exchange, struct arena *arena, void **session);
+enum err aws_perform(struct aws_exchange *exchange, struct arena *arena, void **session);
 void aws_end_session(void *session);
 
 /* ---- aws_sources.c, aws_keyring.c ---------------------------------------------------------------------------------- */
@@ -120,11 +120,11 @@ struct aws_search {
     bool is_for_msk; /* for the messages; otherwise for S3 */
     struct aws_credentials found;
 };
-NODISCARD enum err aws_search_credentials(struct aws_search *search);
+enum err aws_search_credentials(struct aws_search *search);
 /* Only in the profile of that name. */
-NODISCARD enum err aws_search_profile(struct aws_search *search, const char *name);
+enum err aws_search_profile(struct aws_search *search, const char *name);
 /* Replaces search->found by the credentials of that role. The last two may be NULL. */
-NODISCARD enum err aws_assume_role(struct aws_search *search, const char *role, const char *session_name, const char *external_id);
+enum err aws_assume_role(struct aws_search *search, const char *role, const char *session_name, const char *external_id);
 bool aws_are_usable(const struct aws_credentials *credentials);
 #define KEYS_INCOMPLETE "give both the access key id and its secret, each as one line of text, or neither"
 
@@ -133,8 +133,8 @@ struct aws_keyring;
 /* With `given` NULL they are searched for. `region` is borrowed. */
 struct aws_keyring *aws_keyring_create(const struct aws_credentials *given, const char *region);
 void aws_keyring_destroy(struct aws_keyring *keyring);
-NODISCARD enum err aws_keyring_get(struct aws_keyring *keyring, struct arena *arena, struct aws_credentials *out,
-                                   char reason[static STORE_REASON_MAX]);
+enum err aws_keyring_get(struct aws_keyring *keyring, struct arena *arena, struct aws_credentials *out,
+                         char reason[static STORE_REASON_MAX]);
 /* The store has refused the credentials: their source may have newer ones. */
 void aws_keyring_doubt(struct aws_keyring *keyring);
 
@@ -166,6 +166,6 @@ struct s3_request {
     const char *code;  /* out: S3's name for its refusal, or empty */
 };
 /* Signs and sends it. Any status but a success is an error, with a reason. Never ERR_NOT_FOUND. */
-NODISCARD enum err s3_send(struct s3_request *request);
+enum err s3_send(struct s3_request *request);
 
 #endif

@@ -37,9 +37,9 @@ struct store_backend *store_directory_create(const char *path, char reason[stati
 PRINTF_LIKE(3, 4) enum err store_fail(char reason[static STORE_REASON_MAX], enum err err, const char *format, ...);
 /* Whether a caller could have stored an object under this key. Lists leave out all others. */
 bool store_is_key(struct slice key);
-NODISCARD enum err store_check_call(struct store_call *call);
+enum err store_check_call(struct store_call *call);
 /* Reads the next bytes of a PUT's body, `size` at most. The last ones come only if the whole has the caller's CRC. */
-NODISCARD enum err store_read_body(struct store_task *task, void *into, size_t size, size_t *got);
+enum err store_read_body(struct store_task *task, void *into, size_t size, size_t *got);
 /* Makes call.bytes an empty buffer with room for `size` bytes. */
 void store_make_room(struct store_task *task, size_t size);
 /* Appends to call.bytes, which must have room, and extends call.crc. */

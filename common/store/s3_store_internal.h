@@ -29,7 +29,7 @@ enum err fail_odd_answer(const struct s3_request *request, const char *what);
 
 /* ---- s3_put.c ---- */
 
-NODISCARD enum err take_upload_options(struct s3_store *store, const struct store_options *options, char reason[static STORE_REASON_MAX]);
-NODISCARD enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session);
+enum err take_upload_options(struct s3_store *store, const struct store_options *options, char reason[static STORE_REASON_MAX]);
+enum err put_s3_object(struct s3_store *store, struct store_task *task, void **session);
 
 #endif

@@ -32,8 +32,8 @@ struct service_http *service_http_create(const struct service_http_options *opti
 /* Takes NULL. */
 void service_http_destroy(struct service_http *http);
 /* ERR_OK: there is a response, of any status. Redirects are not followed. */
-NODISCARD enum err service_http_send(struct service_http *http, const struct service_request *request, struct arena *arena,
-                                     struct service_response *response, char reason[static STORE_REASON_MAX]);
+enum err service_http_send(struct service_http *http, const struct service_request *request, struct arena *arena,
+                           struct service_response *response, char reason[static STORE_REASON_MAX]);
 /* Whether it has the form http(s)://HOST[:PORT][/PATH]. */
 bool service_http_is_url(const char *url);
 /* For a part of a path, a query or a form. */

@@ -48,7 +48,7 @@ void acl_create(struct control *control, const struct create_acls_request *reque
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct acl acl = acl_of_creation(&request->creations[i]);
         struct refusal refusal = is_refused(of_all) ? of_all : acl_create_one(control, &acl, created);
-        response->results[i].error_code = (int16_t)refusal.error;
+        response->results[i].error_code = refusal.error;
         response->results[i].error_message = is_refused(refusal) ? refusal.message : SLICE_LITERAL("");
     }
     MAP_FOR_EACH (&created->entries, const struct acl_entry, entry) records_add_acl(control->records, &entry->acl, false);
@@ -96,7 +96,7 @@ static void refuse_all_filters(struct control *control, int32_t fitting_count, s
     records_rollback(control->records);
     for (int32_t i = 0; i < response->filter_results_count; i++)
         response->filter_results[i] =
-            (struct delete_acls_response_filter_results){.error_code = (int16_t)refusal.error, .error_message = refusal.message};
+            (struct delete_acls_response_filter_results){.error_code = refusal.error, .error_message = refusal.message};
 }
 
 void acl_delete(struct control *control, const struct delete_acls_request *request, struct delete_acls_response *response)
@@ -116,7 +116,7 @@ void acl_delete(struct control *control, const struct delete_acls_request *reque
             refusal = delete_found_acls(control, &found, &room, &response->filter_results[i]);
         }
         writer_deinit(&found);
-        response->filter_results[i].error_code = (int16_t)refusal.error;
+        response->filter_results[i].error_code = refusal.error;
         response->filter_results[i].error_message = refusal.message;
     }
     if (i < request->filters_count) refuse_all_filters(control, i, response);

@@ -386,7 +386,7 @@ void cluster_unregister_broker(struct control *control, int32_t broker_id, struc
         refusal = REFUSE(control, BROKER_ID_NOT_REGISTERED, "Broker ID %d is not currently registered", broker_id);
     if (!is_refused(refusal)) refusal = move_check_removal(control, broker_id);
     if (!is_refused(refusal)) refusal = check_only_copies(control, broker_id);
-    response->error_code = (int16_t)refusal.error;
+    response->error_code = refusal.error;
     response->error_message = refusal.message;
     if (is_refused(refusal)) return;
     /* Without its registration the broker cannot prove what it holds when it comes back. */

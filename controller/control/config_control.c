@@ -571,7 +571,7 @@ void config_incremental_alter(struct control *control, const struct incremental_
         finish_config(&edit, refusal, request->validate_only);
         response->responses[i].resource_type = request->resources[i].resource_type;
         response->responses[i].resource_name = request->resources[i].resource_name;
-        response->responses[i].error_code = (int16_t)refusal.error;
+        response->responses[i].error_code = refusal.error;
         response->responses[i].error_message = refusal.message;
     }
     map_deinit(&counts);
@@ -618,7 +618,7 @@ void config_alter(struct control *control, const struct alter_configs_request *r
         finish_config(&edit, refusal, request->validate_only);
         response->responses[i].resource_type = request->resources[i].resource_type;
         response->responses[i].resource_name = request->resources[i].resource_name;
-        response->responses[i].error_code = (int16_t)refusal.error;
+        response->responses[i].error_code = refusal.error;
         response->responses[i].error_message = refusal.message;
     }
     map_deinit(&counts);

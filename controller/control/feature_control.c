@@ -205,7 +205,7 @@ void feature_update(struct control *control, int16_t version, const struct updat
     response->error_message = SLICE_NULL;
     if (!is_refused(first)) return;
     response->results_count = 0;
-    response->error_code = (int16_t)first.error;
+    response->error_code = first.error;
     response->error_message = arena_explain(
         control->arena, "The update failed for all features since the following feature had an error: %.*s", QUOTE_ARG(first.message));
 }

@@ -41,7 +41,7 @@ Skiff__LinkedTopic *linked_topic_new(struct control *control, const char *link, 
     return linked;
 }
 
-static void note_sync_error(struct topic_sync *sync, struct slice topic, int16_t error, struct slice message)
+static void note_sync_error(struct topic_sync *sync, struct slice topic, enum kafka_error error, struct slice message)
 {
     if (!error) return;
     sync->refusal.error = (enum kafka_error)error;

@@ -116,7 +116,7 @@ void quota_alter(struct control *control, const struct alter_client_quotas_reque
         const struct alter_client_quotas_request_entries *entry = &request->entries[i];
         struct alter_client_quotas_response_entries *out = &response->entries[i];
         struct refusal refusal = alter_entry(control, entry);
-        out->error_code = (int16_t)refusal.error;
+        out->error_code = refusal.error;
         out->error_message = refusal.message;
         out->entity_count = entry->entity_count;
         out->entity = arena_calloc(control->arena, (size_t)entry->entity_count, sizeof *out->entity);

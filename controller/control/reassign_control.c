@@ -88,7 +88,7 @@ void reassign_partitions(struct control *control, const struct alter_partition_r
     struct map seen;
     struct refusal too_old = feature_check_level(control, 2, "Reassignments");
     response->allow_replication_factor_change = request->allow_replication_factor_change;
-    response->error_code = (int16_t)too_old.error;
+    response->error_code = too_old.error;
     response->error_message = too_old.message;
     if (is_refused(too_old)) return;
     map_init(&seen, image_seed(control->image));
@@ -106,7 +106,7 @@ void reassign_partitions(struct control *control, const struct alter_partition_r
                     ? reassign_one(control, request->allow_replication_factor_change, topic->name, &topic->partitions[p])
                     : REFUSE(control, INVALID_REQUEST, "A partition is named twice.");
             out->partitions[p].partition_index = topic->partitions[p].partition_index;
-            out->partitions[p].error_code = (int16_t)refusal.error;
+            out->partitions[p].error_code = refusal.error;
             out->partitions[p].error_message = refusal.message;
             records_cut(control->records);
         }
@@ -221,10 +221,7 @@ uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor,
 
 /* ---- ElectLeaders ---------------------------------------------------------------------------------------------------- */
 
-static struct refusal refuse_plainly(enum kafka_error error)
-{
-    return (struct refusal){error, slice_str(kafka_error_message((int16_t)error))};
-}
+static struct refusal refuse_plainly(enum kafka_error error) { return (struct refusal){error, slice_str(kafka_error_message(error))}; }
 
 static int32_t find_awaited_replica(const struct control *control, const struct image_topic *topic, int32_t partition)
 {
@@ -262,7 +259,7 @@ static struct refusal elect_one(struct control *control, const struct image_topi
 static void say_partition(struct elect_leaders_response_partition_result *out, int32_t partition, struct refusal refusal)
 {
     *out = (struct elect_leaders_response_partition_result){
-        .partition_id = partition, .error_code = (int16_t)refusal.error, .error_message = refusal.message};
+        .partition_id = partition, .error_code = refusal.error, .error_message = refusal.message};
 }
 
 /* Every topic is in the answer, but no partition that already has the wanted leader. */

@@ -72,7 +72,7 @@ static struct user_change *begin_user_change(struct user_changes *changes, struc
                                                                                    : "Username must not be empty")};
     else if (!scram_is_mechanism(mechanism))
         refusal = (struct refusal){KAFKA_UNSUPPORTED_SASL_MECHANISM, SLICE_LITERAL("Unknown SCRAM mechanism")};
-    change->result->error_code = (int16_t)refusal.error;
+    change->result->error_code = refusal.error;
     change->result->error_message = refusal.message;
     change->record = NULL;
     return is_refused(refusal) ? NULL : change;
@@ -80,7 +80,7 @@ static struct user_change *begin_user_change(struct user_changes *changes, struc
 
 static void refuse_user_change(struct user_change *change, enum kafka_error error, const char *message)
 {
-    change->result->error_code = (int16_t)error;
+    change->result->error_code = error;
     change->result->error_message = slice_str(message);
 }
 

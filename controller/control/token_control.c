@@ -104,7 +104,7 @@ void token_create(struct control *control, int64_t wall_ms, const struct create_
     if (!error) error = name_token_parties(control, request, &token);
     if (!error) error = feature_check_level(control, SKIFF_LEVEL_SECURITY, "Delegation tokens").error;
     if (!error && !make_room_for_token(control, wall_ms)) error = KAFKA_POLICY_VIOLATION;
-    response->error_code = (int16_t)error;
+    response->error_code = error;
     if (error) return;
     response->issue_timestamp_ms = token.issue_ms = wall_ms;
     response->max_timestamp_ms = token.max_ms =
@@ -148,7 +148,7 @@ const char *token_renew(struct control *control, int64_t wall_ms, const struct r
     enum kafka_error error = find_own_token(control, request->hmac, &token);
     int64_t expiry_ms = error ? -1 : token_time_after(control, CONFIG_DELEGATION_TOKEN_EXPIRY_TIME_MS, request->renew_period_ms, wall_ms);
     if (!error) error = move_token_expiry(control, token, wall_ms, &expiry_ms);
-    *response = (struct renew_delegation_token_response){.error_code = (int16_t)error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
+    *response = (struct renew_delegation_token_response){.error_code = error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
     records_cut(control->records);
     return error ? NULL : token->id;
 }
@@ -167,7 +167,7 @@ const char *token_expire(struct control *control, int64_t wall_ms, const struct 
         remove_token(control, token);
     else if (!error)
         error = move_token_expiry(control, token, wall_ms, &expiry_ms);
-    *response = (struct expire_delegation_token_response){.error_code = (int16_t)error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
+    *response = (struct expire_delegation_token_response){.error_code = error, .expiry_timestamp_ms = error ? -1 : expiry_ms};
     records_cut(control->records);
     return error ? NULL : token->id;
 }

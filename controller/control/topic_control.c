@@ -333,7 +333,7 @@ void topic_create_linked(struct control *control, const struct create_topics_req
         *result = (struct create_topics_response_topics){.name = request->topics[i].name, .num_partitions = -1, .replication_factor = -1};
         result->configs = arena_alloc(control->arena, 0);
         struct refusal refusal = is_refused(too_large) ? too_large : create_one(&creation, &request->topics[i], result);
-        result->error_code = (int16_t)refusal.error;
+        result->error_code = refusal.error;
         result->error_message = refusal.message;
         if (notes)
             records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, arena_text(control->arena, result->name),
@@ -444,7 +444,7 @@ void topic_delete(struct control *control, int16_t version, const struct delete_
         struct delete_topics_response_responses *result = &response->responses[response->responses_count++];
         *result = (struct delete_topics_response_responses){.name = asked[i].name, .topic_id = asked[i].topic_id};
         struct refusal refusal = delete_one_topic(&deletion, &asked[i], result);
-        result->error_code = (int16_t)refusal.error;
+        result->error_code = refusal.error;
         result->error_message = refusal.message;
     }
     map_deinit(&deletion.names);
@@ -527,7 +527,7 @@ void topic_create_partitions(struct control *control, const struct create_partit
         if (!is_answer_due(&names, request->topics[i].name)) continue;
         struct refusal refusal = grow_one(control, &placement, &names, &total, &request->topics[i]);
         response->results[response->results_count++] = (struct create_partitions_response_results){
-            .name = request->topics[i].name, .error_code = (int16_t)refusal.error, .error_message = refusal.message};
+            .name = request->topics[i].name, .error_code = refusal.error, .error_message = refusal.message};
         if (is_refused(refusal) || request->validate_only) records_rollback(control->records);
         records_cut(control->records);
     }

@@ -226,7 +226,7 @@ struct slice undelete_answer(struct control *control, const struct delete_topics
     else if (!is_refused(refusal))
         refusal = change_deleted_topic(control, request, response, &change);
     response->skiff_action = request->skiff_action;
-    response->skiff_error_code = (int16_t)refusal.error;
+    response->skiff_error_code = refusal.error;
     response->skiff_error_message = refusal.message;
     return change;
 }

@@ -293,7 +293,7 @@ static void describe_config_resource(const struct asked_node *node, const struct
                                      struct describe_configs_response_results *out)
 {
     *out = (struct describe_configs_response_results){.resource_type = resource->resource_type, .resource_name = resource->resource_name};
-    out->error_code = (int16_t)access_check_config(node->access, ACL_DESCRIBE_CONFIGS, resource->resource_type, resource->resource_name);
+    out->error_code = access_check_config(node->access, ACL_DESCRIBE_CONFIGS, resource->resource_type, resource->resource_name);
     if (out->error_code) {
         out->error_message = slice_str(kafka_error_message(out->error_code));
         return;

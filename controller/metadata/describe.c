@@ -160,7 +160,7 @@ void quota_describe(const struct image *image, const struct describe_client_quot
     const char *message = NULL;
     enum kafka_error error = read_filter(request, &filter, &message);
     if (error != KAFKA_NONE) {
-        response->error_code = (int16_t)error;
+        response->error_code = error;
         response->error_message = slice_str(message);
         response->entries_count = -1;
         return;
@@ -190,7 +190,7 @@ static void refuse_described_user(struct describe_user_scram_credentials_respons
                                   struct arena *arena)
 {
     result->credential_infos_count = 0;
-    result->error_code = (int16_t)error;
+    result->error_code = error;
     result->error_message =
         arena_printf(arena, "%s: %.*s", text, (int)min_size(result->user.n, CLIENT_ID_MAX), (const char *)result->user.p);
 }

@@ -53,8 +53,7 @@ void image_set_cluster_id(struct image *image, const char *cluster_id);
 
 /* -- batches -- */
 /* image_replay() without moving the image's index. */
-NODISCARD enum err image_replay_batch(struct image *image, struct slice bytes, int64_t index, struct image_delta *delta,
-                                      char why[REPLAY_ERROR_MAX]);
+enum err image_replay_batch(struct image *image, struct slice bytes, int64_t index, struct image_delta *delta, char why[REPLAY_ERROR_MAX]);
 
 /* -- deltas -- */
 /* Adds a row for the partition unless the delta has one. */

@@ -15,7 +15,6 @@
 
 /* `batch` is the entry at `index`, which must be greater than image->index. `delta` takes what changed. An empty batch only
  * moves the index. `why` (may be NULL) gets the reason of a failure. */
-NODISCARD enum err image_replay(struct image *image, struct slice batch, int64_t index, struct image_delta *delta,
-                                char why[REPLAY_ERROR_MAX]);
+enum err image_replay(struct image *image, struct slice batch, int64_t index, struct image_delta *delta, char why[REPLAY_ERROR_MAX]);
 
 #endif

@@ -10,7 +10,6 @@
 void snapshot_write(const struct image *image, struct writer *out);
 /* Replaces the content of `image` by the snapshot's, as of `index`; `delta` takes the difference, so the owner reacts as to any other
  * change. ERR_CORRUPT leaves the image as it was. */
-NODISCARD enum err snapshot_load(struct image *image, struct slice bytes, int64_t index, struct image_delta *delta,
-                                 char why[REPLAY_ERROR_MAX]);
+enum err snapshot_load(struct image *image, struct slice bytes, int64_t index, struct image_delta *delta, char why[REPLAY_ERROR_MAX]);
 
 #endif

@@ -83,7 +83,7 @@ void token_describe(const struct image *image, const struct config *file, const 
                     const struct describe_delegation_token_request *request, struct describe_delegation_token_response *response)
 {
     char *owners[OWNERS_ASKED_MAX];
-    *response = (struct describe_delegation_token_response){.error_code = (int16_t)token_check_request(file, access)};
+    *response = (struct describe_delegation_token_response){.error_code = token_check_request(file, access)};
     if (!response->error_code && request->owners_count > OWNERS_ASKED_MAX) response->error_code = KAFKA_INVALID_REQUEST;
     if (response->error_code) return;
     for (int32_t i = 0; i < request->owners_count; i++)

@@ -63,8 +63,7 @@ void forward_answer_error(struct operation *operation, enum kafka_error error, s
     const struct forwarded *forwarded = operation->message;
     int16_t key = (int16_t)forwarded->request->api_key;
     void *response = arena_alloc(&operation->arena, codec_struct_size(api_response(key)));
-    bool fits =
-        refusal_fill(key, (int16_t)forwarded->request->api_version, forwarded->kafka, (int16_t)error, message, &operation->arena, response);
+    bool fits = refusal_fill(key, (int16_t)forwarded->request->api_version, forwarded->kafka, error, message, &operation->arena, response);
     ASSERT(fits); /* the arena has no limit */
     forward_answer(operation, response);
 }
@@ -386,7 +385,7 @@ static void decide_link_change(struct operation *operation)
     struct control control = operation_control(operation);
     struct refusal refusal = link_change(&control, request->skiff_link, &operation->change.summary);
     operation->is_told_by_records = true;
-    forward_answer(operation, &(struct update_features_response){.error_code = (int16_t)refusal.error, .error_message = refusal.message});
+    forward_answer(operation, &(struct update_features_response){.error_code = refusal.error, .error_message = refusal.message});
 }
 
 static void lock_quotas(struct operation *operation) { operation_lock_name(operation, "client quotas"); }

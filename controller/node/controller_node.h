@@ -48,7 +48,7 @@ void controller_node_configure(struct controller_node_config *out, const struct 
 
 /* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. ERR_LOGIN:
  * its settings of security are wrong, and the log says how. */
-NODISCARD enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);
+enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);
 /* Hands the leadership to another voter, if this node leads. False: there is no other one. */
 bool controller_node_resign(struct controller_node *node);
 /* No callback or update follows. Requests under way are dropped. */

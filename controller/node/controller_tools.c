@@ -129,7 +129,8 @@ void controller_refuse_cost(struct controller_node *node, struct request *reques
     writer_deinit(&w);
 }
 
-static struct buf *make_refusal(struct request_cost *cost, const void *message, struct arena *arena, int16_t error, struct slice text)
+static struct buf *make_refusal(struct request_cost *cost, const void *message, struct arena *arena, enum kafka_error error,
+                                struct slice text)
 {
     arena->cap = arena->used + request_response_budget(cost, NULL);
     void *response = arena_alloc(arena, codec_struct_size(api_response(cost->api_key)));
@@ -147,7 +148,7 @@ void controller_refuse_tool(struct controller_node *node, struct request *reques
     arena_init(&arena, SIZE_MAX);
     enum err err =
         frame_parse_request(buf_slice(request->frame), &frame) ? ERR_CORRUPT : request_decode(&cost, frame.body, &arena, &decoded);
-    struct buf *body = err ? NULL : make_refusal(&cost, decoded, &arena, (int16_t)error, *message ? slice_str(message) : SLICE_NULL);
+    struct buf *body = err ? NULL : make_refusal(&cost, decoded, &arena, error, *message ? slice_str(message) : SLICE_NULL);
     if (body)
         request_respond_buf(request, body);
     else if (err == ERR_CORRUPT)
@@ -382,8 +383,8 @@ static void fill_topics(const struct describe_quorum_request *request, enum kafk
         out->partitions = arena_calloc(arena, (size_t)topic->partitions_count, sizeof *out->partitions);
         for (int32_t p = 0; p < topic->partitions_count; p++) {
             out->partitions[p].partition_index = topic->partitions[p].partition_index;
-            out->partitions[p].error_code = (int16_t)error;
-            if (error != KAFKA_NONE) out->partitions[p].error_message = slice_str(kafka_error_message((int16_t)error));
+            out->partitions[p].error_code = error;
+            if (error != KAFKA_NONE) out->partitions[p].error_message = slice_str(kafka_error_message(error));
             out->partitions[p].leader_id = out->partitions[p].leader_epoch = -1;
         }
     }

@@ -132,7 +132,7 @@ static void answer_voter_request(const struct voter_request *request, struct ref
     struct operation *operation = request->operation;
     const struct controller_node *node = operation->controller;
     const struct raft_node_voter *own = raft_node_address(node->raft, node->leader.id);
-    int16_t code = (int16_t)refusal.error;
+    enum kafka_error code = refusal.error;
     struct update_raft_voter_response updated = {
         .error_code = code,
         .current_leader = {node->leader.id, (int32_t)node->leader.term, slice_str(own ? own->host : ""), own ? own->port : 0}};

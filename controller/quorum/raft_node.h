@@ -118,8 +118,8 @@ struct raft_node_callbacks {
 
 /* Recovers what the directory holds (waits for the disk), and calls load_snapshot from inside. Fails with ERR_CORRUPT, ERR_IO ..., and a
  * log line that says what and where; *out is then NULL. */
-NODISCARD enum err raft_node_create(struct env *env, const struct raft_node_config *config, const struct raft_node_callbacks *callbacks,
-                                    struct raft_node **out);
+enum err raft_node_create(struct env *env, const struct raft_node_config *config, const struct raft_node_callbacks *callbacks,
+                          struct raft_node **out);
 /* Starts probing and campaigning; call once the listener is open. */
 void raft_node_start(struct raft_node *node);
 /* Drops what is not durable yet. No callback follows. */
@@ -129,7 +129,7 @@ void raft_node_destroy(struct raft_node *node);
  * that the entry was lost. All proposals of one loop turn share one write, and one message to each peer.
  * ERR_CLOSED: this node does not lead, or hands the leadership over. ERR_LIMIT: the entry is too large, or too much is uncommitted.
  * Takes its own reference. */
-NODISCARD enum err raft_node_propose(struct raft_node *node, struct buf *bytes, int64_t *index, int64_t *term);
+enum err raft_node_propose(struct raft_node *node, struct buf *bytes, int64_t *index, int64_t *term);
 /* Entries larger than this are refused before they are appended. */
 #define RAFT_ENTRY_BYTES_MAX (16 << 20)
 /* A listener for peers must accept frames of this size: the largest entry with what is around it. */

@@ -24,10 +24,10 @@ struct raft_recovery {
 };
 
 /* `config` must stay. Errors are logged. ERR_NOT_FOUND: the directory has no log. After an error there is nothing to close. */
-NODISCARD enum err raft_recovery_open(struct raft_recovery *recovery, struct env *env, const struct raft_node_config *config);
+enum err raft_recovery_open(struct raft_recovery *recovery, struct env *env, const struct raft_node_config *config);
 struct uuid raft_recovery_directory_id(const struct raft_recovery *recovery);
 /* Fills the empty image. Also with entries that may not have been committed: this node cannot know that they were not. */
-NODISCARD enum err raft_recovery_replay(const struct raft_recovery *recovery, struct image *image, char why[static REPLAY_ERROR_MAX]);
+enum err raft_recovery_replay(const struct raft_recovery *recovery, struct image *image, char why[static REPLAY_ERROR_MAX]);
 /* After a rollback it also lies beyond the generations that a witness has seen. */
 uint32_t raft_recovery_next_generation(const struct raft_recovery *recovery);
 /* Turns the image, which was replayed from `source`, into the first of the next generation of `recovery` (controller/metadata/salvage.h).
@@ -35,7 +35,7 @@ uint32_t raft_recovery_next_generation(const struct raft_recovery *recovery);
 void raft_recovery_salvage(const struct raft_recovery *recovery, const struct raft_recovery *source, struct image *image,
                            struct node_ids lost, const struct config *file);
 /* `state` is the owner's state at the beginning of the new log. ERR_LIMIT: too many generations. */
-NODISCARD enum err raft_recovery_commit(struct raft_recovery *recovery, struct slice state);
+enum err raft_recovery_commit(struct raft_recovery *recovery, struct slice state);
 void raft_recovery_close(struct raft_recovery *recovery);
 
 /* For `skiff adopt`: all nodes begin with the same snapshot. Nodes that were given different ones take each other for strangers. */
@@ -47,6 +47,6 @@ struct raft_planting {
     struct slice state;
 };
 /* The directory must be empty or missing. After a crash the caller empties it again. */
-NODISCARD enum err raft_recovery_plant(struct env *env, const char *directory, const struct raft_planting *planting);
+enum err raft_recovery_plant(struct env *env, const char *directory, const struct raft_planting *planting);
 
 #endif

@@ -49,11 +49,10 @@ struct raft_store_recovered {
 };
 
 /* Creates the directory if it is missing, and recovers what is there (waits for the disk). Errors are logged with file and place. */
-NODISCARD enum err raft_store_open(struct env *env, const char *directory, int32_t node_id, struct uuid proposed_cluster_id,
-                                   const struct raft_store_callbacks *callbacks, struct raft_store **out,
-                                   struct raft_store_recovered *recovered);
+enum err raft_store_open(struct env *env, const char *directory, int32_t node_id, struct uuid proposed_cluster_id,
+                         const struct raft_store_callbacks *callbacks, struct raft_store **out, struct raft_store_recovered *recovered);
 /* Makes a new identity durable, and waits for that, before another node learns it. A node that stays alone need not wait. */
-NODISCARD enum err raft_store_settle(struct raft_store *store);
+enum err raft_store_settle(struct raft_store *store);
 /* Frees what raft_store_open() found. */
 void raft_store_forget(struct raft_store_recovered *recovered);
 /* No callback follows. Operations under way finish on their own. */
@@ -75,7 +74,7 @@ bool raft_store_take_snapshot(struct raft_store *store, const struct raft_snapsh
 /* Writes a chunk of the leader's snapshot. After the last one snapshot_installed() or snapshot_refused() follows. */
 void raft_store_chunk(struct raft_store *store, const struct raft_snapshot_chunk *chunk);
 /* Reads the bytes of the installed or taken snapshot, for loading: waits for the disk. */
-NODISCARD enum err raft_store_load_snapshot(struct raft_store *store, struct buf **bytes);
+enum err raft_store_load_snapshot(struct raft_store *store, struct buf **bytes);
 
 /* A part of the current snapshot, for sending. */
 struct raft_store_read {

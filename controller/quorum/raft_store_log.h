@@ -71,8 +71,8 @@ struct log_entry {
 
 /* Recovers the log. Nothing is durable before the caller commits all segments and the directory. *entries (mem_free) and their references
  * belong to the caller. `snapshot` says which entries must be there. */
-NODISCARD enum err store_log_open(struct store_log *log, struct env *env, const char *directory, const struct raft_snapshot *snapshot,
-                                  struct raft_entry **entries, int64_t *first_index, int64_t *count);
+enum err store_log_open(struct store_log *log, struct env *env, const char *directory, const struct raft_snapshot *snapshot,
+                        struct raft_entry **entries, int64_t *first_index, int64_t *count);
 void store_log_close(struct store_log *log);
 /* A snapshot covers the whole log. The segments are removed after the next commit, and the next entry begins a new one. */
 void store_log_abandon(struct store_log *log);
@@ -88,9 +88,9 @@ static inline bool store_log_is_passing(enum err err) { return err == ERR_NO_SPA
 
 /* The three changes of a log. Everything before must be durable. A change is durable with the next commit of what store_log_dirty() names.
  * After a passing error the log is as it was before the call. */
-NODISCARD enum err store_log_append(struct store_log *log, const struct log_entry *entries, size_t count);
-NODISCARD enum err store_log_truncate(struct store_log *log, int64_t from);
-NODISCARD enum err store_log_restart(struct store_log *log, int64_t after_index);
+enum err store_log_append(struct store_log *log, const struct log_entry *entries, size_t count);
+enum err store_log_truncate(struct store_log *log, int64_t from);
+enum err store_log_restart(struct store_log *log, int64_t after_index);
 /* Names what a commit must include now: fills `files` (room for store_log_segment_count(); no references), and says whether the directory
  * must be included, too. What it has named once it does not name again. */
 size_t store_log_dirty(struct store_log *log, struct env_file **files, bool *has_new_names);

@@ -9,6 +9,7 @@
 #include "controller/raft/raft_membership.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 struct recovery {
@@ -84,7 +85,7 @@ static bool parse_number(const char **p, size_t digits, uint64_t *value)
     *value = 0;
     for (size_t i = 0; i < digits; i++, (*p)++) {
         if (**p < '0' || **p > '9') return false;
-        if (__builtin_mul_overflow(*value, 10u, value) || __builtin_add_overflow(*value, (uint64_t)(**p - '0'), value)) return false;
+        if (ckd_mul(value, *value, 10u) || ckd_add(value, *value, (uint64_t)(**p - '0'))) return false;
     }
     return true;
 }

@@ -19,9 +19,9 @@ struct store_snapshot {
 };
 
 /* Finds and checks the newest snapshot; *bytes has one reference, or is NULL without a snapshot. Removes unfinished ones. */
-NODISCARD enum err store_snapshot_open(struct store_snapshot *snapshot, struct env *env, const char *directory, struct buf **bytes);
+enum err store_snapshot_open(struct store_snapshot *snapshot, struct env *env, const char *directory, struct buf **bytes);
 void store_snapshot_close(struct store_snapshot *snapshot);
-NODISCARD enum err store_snapshot_load(struct store_snapshot *snapshot, struct buf **bytes);
+enum err store_snapshot_load(struct store_snapshot *snapshot, struct buf **bytes);
 
 /* A snapshot that is being written: our own, or the leader's. Both may be under way at once. */
 struct store_snapshot_writer {
@@ -33,12 +33,12 @@ struct store_snapshot_writer {
     uint32_t crc;
 };
 /* Starts a snapshot. Gives up any that was begun. */
-NODISCARD enum err store_snapshot_begin(struct store_snapshot_writer *writer, const struct raft_snapshot *description);
-NODISCARD enum err store_snapshot_append(struct store_snapshot_writer *writer, struct slice bytes);
+enum err store_snapshot_begin(struct store_snapshot_writer *writer, const struct raft_snapshot *description);
+enum err store_snapshot_append(struct store_snapshot_writer *writer, struct slice bytes);
 /* All bytes are there. After this, commit `file`. */
-NODISCARD enum err store_snapshot_end(struct store_snapshot_writer *writer);
+enum err store_snapshot_end(struct store_snapshot_writer *writer);
 /* The file is durable. Gives it its name; after this, commit the directory. */
-NODISCARD enum err store_snapshot_rename(struct store_snapshot_writer *writer);
+enum err store_snapshot_rename(struct store_snapshot_writer *writer);
 /* The name is durable. The newer of the two snapshots becomes the current one, the other is removed. */
 void store_snapshot_switch(struct store_snapshot_writer *writer);
 void store_snapshot_abandon(struct store_snapshot_writer *writer);

@@ -20,10 +20,10 @@ struct store_state {
 
 /* Reads it, or draws an identity and writes the first slot without a commit (identity.is_new). ERR_CORRUPT: neither slot is whole,
  * or the directory belongs to another node id. RAFT_NOBODY stands for any id. */
-NODISCARD enum err store_state_open(struct store_state *state, struct env *env, const char *directory, int32_t node_id,
-                                    struct uuid proposed_cluster_id, struct raft_hard_state *hard_state);
+enum err store_state_open(struct store_state *state, struct env *env, const char *directory, int32_t node_id,
+                          struct uuid proposed_cluster_id, struct raft_hard_state *hard_state);
 void store_state_close(struct store_state *state);
-NODISCARD enum err store_state_write(struct store_state *state, const struct raft_hard_state *hard_state);
+enum err store_state_write(struct store_state *state, const struct raft_hard_state *hard_state);
 /* For a commit that may run beside that of a slot. Linux reports a failed write once to each descriptor, and the slot's commit must see it.
  * NULL: the file cannot be opened now. */
 struct env_file *store_state_open_again(const struct store_state *state, const char *directory);

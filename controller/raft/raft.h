@@ -443,6 +443,6 @@ struct buf *raft_membership_encode(struct uuid cluster_id, const struct raft_mem
 struct buf *raft_membership_encode_with(struct uuid cluster_id, const struct raft_membership *membership, struct slice addresses);
 /* Empty if the entry has none. */
 struct slice raft_membership_addresses(struct slice bytes);
-NODISCARD enum err raft_membership_decode(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership);
+enum err raft_membership_decode(struct slice bytes, struct uuid *cluster_id, struct raft_membership *membership);
 
 #endif

@@ -92,6 +92,6 @@ struct typed_call {
     struct channel_call call;
 };
 /* Encodes `request` at once and sends it. With an error it could not be encoded: nothing was sent, and done() is not called. */
-NODISCARD enum err channel_request(struct channel *channel, struct typed_call *call, const void *request, int64_t timeout_us);
+enum err channel_request(struct channel *channel, struct typed_call *call, const void *request, int64_t timeout_us);
 
 #endif

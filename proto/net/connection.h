@@ -247,8 +247,7 @@ struct server {
 void server_init(struct server *server, struct env *env, const struct server_limits *limits, const struct server_handler *handler);
 /* `name` is the listener's name in the config. A protected listener is for other nodes: only its own limits on connections apply. With port
  * 0 the system chooses one. *bound is the port. */
-NODISCARD enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected,
-                                 uint16_t *bound);
+enum err server_listen(struct server *server, const char *name, const char *host, uint16_t port, bool is_protected, uint16_t *bound);
 /* Takes over a stream whose other end is in this process. It counts as a connection of the first listener, but passes neither its gate
  * nor its limits. False: the server does not listen, and the stream is closed. */
 bool server_adopt_own(struct server *server, struct env_stream *stream);

@@ -19,16 +19,16 @@ bool compression_is_known(enum compression type);
 /* "none", "gzip", ..., or "unknown". */
 const char *compression_name(enum compression type);
 /* The inverse. ERR_NOT_FOUND: there is no codec of that name. */
-NODISCARD enum err compression_parse(struct slice name, enum compression *out);
+enum err compression_parse(struct slice name, enum compression *out);
 
 /* Appends to `out`. ERR_CORRUPT: damaged input; ERR_LIMIT: the output has more than out_max bytes; ERR_INVALID: unknown codec;
  * ERR_NOT_FOUND: the codec's library is not installed. After an error `out` may hold a part of the output. */
-NODISCARD enum err compression_decompress(enum compression type, struct slice in, size_t out_max, struct writer *out);
+enum err compression_decompress(enum compression type, struct slice in, size_t out_max, struct writer *out);
 /* Appends to `out`. ERR_INVALID and ERR_NOT_FOUND as above. */
-NODISCARD enum err compression_compress(enum compression type, struct slice in, struct writer *out);
+enum err compression_compress(enum compression type, struct slice in, struct writer *out);
 /* The same with one of Kafka's levels: gzip -1 (the library's default) to 9, lz4 1 to 17, zstd -131072 to 22. The others have no levels. As
  * in Kafka, level 9 of lz4, the default, uses the fast compressor, and all others the thorough one. */
-NODISCARD enum err compression_compress_at(enum compression type, int32_t level, struct slice in, struct writer *out);
+enum err compression_compress_at(enum compression type, int32_t level, struct slice in, struct writer *out);
 /* Kafka's default. */
 int32_t compression_default_level(enum compression type);
 

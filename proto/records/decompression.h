@@ -17,9 +17,9 @@ void decompressor_limit_memory(struct decompressor *d, size_t bytes);
 bool decompressor_lacks_memory(const struct decompressor *d);
 
 /* `in` must live until the last read. ERR_INVALID: unknown codec; ERR_NOT_FOUND: its library is not installed; ERR_CORRUPT. */
-NODISCARD enum err decompressor_begin(struct decompressor *d, enum compression type, struct slice in, size_t out_max);
+enum err decompressor_begin(struct decompressor *d, enum compression type, struct slice in, size_t out_max);
 /* Reads the next bytes, at most `room`, which must not be 0. *got is 0 at the end. ERR_CORRUPT: damaged input; ERR_LIMIT: the payload has
  * more than out_max bytes in all. */
-NODISCARD enum err decompressor_read(struct decompressor *d, uint8_t *into, size_t room, size_t *got);
+enum err decompressor_read(struct decompressor *d, uint8_t *into, size_t room, size_t *got);
 
 #endif

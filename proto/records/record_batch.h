@@ -53,12 +53,12 @@ struct record_batch {
 
 /* Reads the size of the batch at the start of `bytes`, which needs RECORD_BATCH_PREFIX bytes. ERR_AGAIN: there are fewer; ERR_CORRUPT: no
  * batch can have that size. */
-NODISCARD enum err record_batch_peek_size(struct slice bytes, size_t *size);
+enum err record_batch_peek_size(struct slice bytes, size_t *size);
 /* Reads the header of the batch at the start of `bytes`; more may follow the batch. ERR_AGAIN: the batch is cut short; ERR_CORRUPT: it is
  * not a batch of format 2. Does not check the CRC and the records. */
-NODISCARD enum err record_batch_parse(struct slice bytes, struct record_batch *out);
+enum err record_batch_parse(struct slice bytes, struct record_batch *out);
 /* The same, but only the header must be there, not the whole batch of *size bytes. out->bytes is the header alone. */
-NODISCARD enum err record_batch_parse_header(struct slice bytes, struct record_batch *out, size_t *size);
+enum err record_batch_parse_header(struct slice bytes, struct record_batch *out, size_t *size);
 bool record_batch_is_crc_valid(const struct record_batch *batch);
 
 static inline size_t record_batch_size(const struct record_batch *b) { return b->bytes.n; }
@@ -128,7 +128,7 @@ struct record_iterator {
 };
 /* ERR_CORRUPT: the compressed data is damaged; ERR_LIMIT: it expands beyond decompressed_max; ERR_INVALID: unknown codec.
  * Call record_iterator_deinit() also after an error. */
-NODISCARD enum err record_iterator_init(struct record_iterator *it, const struct record_batch *batch, size_t decompressed_max);
+enum err record_iterator_init(struct record_iterator *it, const struct record_batch *batch, size_t decompressed_max);
 void record_iterator_deinit(struct record_iterator *it);
 /* Returns false at the end, and at the first damaged record. */
 bool record_iterator_next(struct record_iterator *it, struct record *record);
@@ -195,11 +195,11 @@ void record_batch_renumber(struct slice records, int32_t count, struct writer *o
 /* Appends valid records to `out`, with their timestamps relative to `new_base` instead of `old_base`. */
 void record_batch_shift_times(struct slice records, int64_t old_base, int64_t new_base, struct writer *out);
 /* Appends a batch with the fields of `head` to `out`, and compresses `records` as its attributes say. Fails as the next function. */
-NODISCARD enum err record_batch_write(const struct record_batch *head, struct slice records, struct writer *out);
+enum err record_batch_write(const struct record_batch *head, struct slice records, struct writer *out);
 /* Makes a copy of the batch that is compressed with another codec: *out (a reference). `records` are the decompressed records. Offsets,
  * timestamps and producer stay the same. ERR_NOT_FOUND: the codec's library is not installed; ERR_LIMIT: too large for a batch. */
-NODISCARD enum err record_batch_convert(const struct record_batch *batch, struct slice records, enum compression type, int32_t level,
-                                        struct buf **out);
+enum err record_batch_convert(const struct record_batch *batch, struct slice records, enum compression type, int32_t level,
+                              struct buf **out);
 
 /* -- building ------------------------------------------------------------------------------------------------------ */
 

@@ -16,6 +16,6 @@ struct snappy {
 };
 
 /* ERR_NOT_FOUND: the library is not installed. */
-NODISCARD enum err snappy_load(struct snappy *snappy);
+enum err snappy_load(struct snappy *snappy);
 
 #endif

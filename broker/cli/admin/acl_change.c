@@ -113,7 +113,7 @@ bool acl_send_describe(struct tool *tool, const struct acl *filter, struct acl_l
     struct acl *acls;
     size_t count = 0;
     if (!tool_connect(tool)) return false;
-    int16_t error = admin_describe_acls(tool->client, CLIENT_ANY_NODE, filter, &acls, &count);
+    enum kafka_error error = admin_describe_acls(tool->client, CLIENT_ANY_NODE, filter, &acls, &count);
     list->lacks_authorizer = error == KAFKA_SECURITY_DISABLED;
     for (size_t i = 0; i < count; i++)
         if (!acl_check(&acls[i])) acl_list_add(tool, list, acls[i]);

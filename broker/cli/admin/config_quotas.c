@@ -104,7 +104,8 @@ static bool check_quota_is_set(struct tool *tool, const struct quota_subject *su
     return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "%s cannot be deleted: it is not set", key);
 }
 
-int16_t config_quotas_send(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit, bool only_validates)
+enum kafka_error config_quotas_send(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit,
+                                    bool only_validates)
 {
     struct alter_client_quotas_request_entity parts[QUOTA_PARTS_MAX] = {0};
     struct alter_client_quotas_request_entries entry = {.entity = parts, .entity_count = subject->count};

@@ -22,7 +22,8 @@ const struct describe_client_quotas_response *config_quotas_read(struct tool *to
 void config_quotas_put_json(struct tool *tool, const struct describe_client_quotas_response_entries *entry);
 NODISCARD bool config_quotas_describe(struct tool *tool, const struct quota_subject *subject);
 /* Sends an edit whose values are numbers. Returns the Kafka error, and prints nothing. The tool must be connected. */
-int16_t config_quotas_send(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit, bool only_validates);
+enum kafka_error config_quotas_send(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit,
+                                    bool only_validates);
 NODISCARD bool config_quotas_alter(struct tool *tool, const struct quota_subject *subject, const struct config_edit *edit);
 
 #endif

@@ -60,7 +60,7 @@ bool config_users_alter(struct tool *tool, const char *name, const struct config
 void config_users_settle_tokens(struct tool *tool, const char *name, bool expires)
 {
     struct describe_delegation_token_response *answer = NULL;
-    int16_t error = admin_describe_tokens(tool->client, CLIENT_ANY_NODE, slice_str(name), &answer);
+    enum kafka_error error = admin_describe_tokens(tool->client, CLIENT_ANY_NODE, slice_str(name), &answer);
     int32_t owned = 0, expired = 0;
     for (int32_t i = 0; !error && i < answer->tokens_count; i++) {
         if (!slice_equal_str(answer->tokens[i].principal_name, name)) continue;

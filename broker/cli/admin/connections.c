@@ -60,7 +60,7 @@ static void add_connection_row(struct table *table, int32_t node, const struct a
 static bool report_connections_of(struct tool *tool, int32_t node, struct connection_report *report)
 {
     struct api_versions_response *response;
-    int16_t error = admin_list_connections(tool->client, node, &response);
+    enum kafka_error error = admin_list_connections(tool->client, node, &response);
     if (!response) return TOOL_FAIL(tool, "the connections of node %d are missing: %s", node, client_reason(tool->client));
     if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return TOOL_FAIL(tool, "node %d: this needs Describe on the cluster", node);
     if (!response->skiff_connection_count) return TOOL_FAIL(tool, "node %d does not list its connections: it is older, or not Skiff", node);

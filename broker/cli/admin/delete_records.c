@@ -6,13 +6,13 @@
 #include "broker/client/group_questions.h"
 
 /* Returns a Kafka error. Sets `start` in the row. */
-static int16_t ask_leader_to_delete(struct tool *tool, struct group_row *row)
+static enum kafka_error ask_leader_to_delete(struct tool *tool, struct group_row *row)
 {
     struct delete_records_request_partitions partition = {.partition_index = row->partition, .offset = row->target};
     struct delete_records_request_topics topic = {.name = row->topic, .partitions = &partition, .partitions_count = 1};
     struct delete_records_response_partitions *answer;
     if (row->leader == LEADER_ABSENT) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    int16_t error = admin_delete_records(tool->client, row->leader, &topic, &answer);
+    enum kafka_error error = admin_delete_records(tool->client, row->leader, &topic, &answer);
     if (!answer) return KAFKA_LEADER_NOT_AVAILABLE;
     row->start = answer->low_watermark;
     return error;

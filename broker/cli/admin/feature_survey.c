@@ -141,7 +141,7 @@ static bool send_feature_update(const struct feature_survey *survey, struct upda
 {
     struct client *client = survey->view.client;
     int64_t began_us = client_now_us(client);
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     do error = admin_update_features(client, survey->view.source, updates, count, is_dry_run);
     while (error && !(too_old.n && error == KAFKA_INVALID_UPDATE_VERSION) && client_may_try_again(client, began_us));
     return !error;

@@ -200,7 +200,7 @@ static bool change_feature_levels(struct tool *tool, struct feature_levels *leve
         updates[i].upgrade_type = (int8_t)(tool_has(tool, "upgrade") ? DIRECTION_UP : down);
     }
     if (!tool_connect(tool)) return false;
-    int16_t code = admin_update_features(tool->client, CLIENT_ANY_NODE, updates, levels->count, tool_has(tool, "--dry-run"));
+    enum kafka_error code = admin_update_features(tool->client, CLIENT_ANY_NODE, updates, levels->count, tool_has(tool, "--dry-run"));
     if (client_failure(tool->client)) return tool_accept(tool, code);
     const char *error = code ? client_reason(tool->client) : NULL;
     for (int32_t i = 0; i < levels->count; i++) print_feature_update(tool, &updates[i], error);

@@ -86,7 +86,7 @@ static int compare_rows_as_text(const void *a, const void *b)
 
 static bool print_found_offset(struct tool *tool, const struct group_row *row)
 {
-    int16_t error = (int16_t)(row->leader < 0 ? KAFKA_LEADER_NOT_AVAILABLE : row->error);
+    enum kafka_error error = row->leader < 0 ? KAFKA_LEADER_NOT_AVAILABLE : row->error;
     if (error) return TOOL_FAIL(tool, "%.*s-%d is left out: %s", SLICE_ARG(row->topic), row->partition, kafka_error_message(error));
     if (row->found != ROW_UNKNOWN) tool_print(tool, "%.*s:%d:%lld\n", SLICE_ARG(row->topic), row->partition, (long long)row->found);
     if (!tool->is_json) return true;

@@ -108,7 +108,7 @@ static void print_quorum(struct tool *tool, const struct quorum *quorum)
 
 /* ---- add and remove -------------------------------------------------------------------------------------------------- */
 
-static int16_t ask_to_add_voter(const struct quorum *quorum, int32_t id)
+static enum kafka_error ask_to_add_voter(const struct quorum *quorum, int32_t id)
 {
     const struct describe_quorum_response_replica_state *learner =
         find_quorum_member(quorum->log->observers, quorum->log->observers_count, id);
@@ -122,7 +122,7 @@ static int16_t ask_to_add_voter(const struct quorum *quorum, int32_t id)
     return admin_add_voter(quorum->client, quorum->broker, id, learner->replica_directory_id, &address, 1);
 }
 
-static int16_t ask_to_remove_voter(const struct quorum *quorum, const struct describe_quorum_response_replica_state *voter)
+static enum kafka_error ask_to_remove_voter(const struct quorum *quorum, const struct describe_quorum_response_replica_state *voter)
 {
     return admin_remove_voter(quorum->client, quorum->broker, voter->replica_id, voter->replica_directory_id);
 }
@@ -134,7 +134,7 @@ struct quorum_sighting {
 };
 
 /* DescribeQuorum shows a change as soon as the leader has appended it. Until it is committed, the next leader can undo it. */
-static int16_t check_voters_committed(const struct quorum *quorum, struct quorum_sighting *first)
+static enum kafka_error check_voters_committed(const struct quorum *quorum, struct quorum_sighting *first)
 {
     const struct describe_quorum_response_replica_state *leader = find_quorum_voter(quorum, quorum->log->leader_id);
     if (leader && first->term != quorum->log->leader_epoch)
@@ -151,7 +151,7 @@ static bool set_vote(struct quorum *quorum, int32_t id, bool is_wanted)
     struct quorum_sighting first = {0};
     while (load_quorum(quorum)) {
         const struct describe_quorum_response_replica_state *voter = find_quorum_voter(quorum, id);
-        int16_t error;
+        enum kafka_error error;
         if ((voter != NULL) == is_wanted)
             error = check_voters_committed(quorum, &first);
         else if (voter)

@@ -18,7 +18,7 @@ struct names reassign_dir_brokers(const struct reassign_run *run)
     return brokers;
 }
 
-static const char *explain_dir_refusal(const struct tool *tool, int16_t error)
+static const char *explain_dir_refusal(const struct tool *tool, enum kafka_error error)
 {
     if (error == KAFKA_INVALID_REPLICA_ASSIGNMENT) return "that directory is cordoned (cordoned.log.dirs)";
     if (error == KAFKA_KAFKA_STORAGE_ERROR) return "a directory is offline, or has too little space. The broker's log says more";
@@ -29,7 +29,7 @@ static const char *explain_dir_refusal(const struct tool *tool, int16_t error)
 /* A broker that has no such replica yet remembers the directory, and makes the replica there. */
 static bool ask_for_dir(struct tool *tool, const struct partition_entry *entry, int32_t broker, const char *path)
 {
-    int16_t error = admin_move_log(tool->client, broker, entry->topic, entry->partition, path);
+    enum kafka_error error = admin_move_log(tool->client, broker, entry->topic, entry->partition, path);
     if (client_failure(tool->client)) return tool_accept(tool, error);
     return error == KAFKA_NONE || error == KAFKA_REPLICA_NOT_AVAILABLE ||
            TOOL_FAIL(tool, "%s cannot move to %s on broker %d: %s", entry->label, path, broker, explain_dir_refusal(tool, error));

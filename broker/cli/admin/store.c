@@ -70,8 +70,8 @@ static bool ask_for_store_view(struct client *client, const struct cli_command *
 /* A null `generation` takes the order back. */
 static bool order_takeover(struct client *client, struct slice generation)
 {
-    int16_t error = admin_alter_cluster_setting(client, CLIENT_ANY_NODE, config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].name,
-                                                slice_is_null(generation) ? CONFIG_DELETE : CONFIG_SET, generation);
+    enum kafka_error error = admin_alter_cluster_setting(client, CLIENT_ANY_NODE, config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER].name,
+                                                         slice_is_null(generation) ? CONFIG_DELETE : CONFIG_SET, generation);
     if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
         client_complain(client, "the cluster refuses: this needs the ALTER_CONFIGS permission on the cluster");
     return !error;

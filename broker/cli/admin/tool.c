@@ -48,12 +48,12 @@ void tool_report_failure(const struct tool *tool, const char *format, ...)
         cli_note(&tool->command, "%s", text);
 }
 
-const char *tool_error_text(const struct tool *tool, int16_t error, struct slice message)
+const char *tool_error_text(const struct tool *tool, enum kafka_error error, struct slice message)
 {
     return message.n ? TEXT_OF_SLICE(tool->arena, message) : kafka_error_message(error);
 }
 
-bool tool_check(const struct tool *tool, int16_t error, struct slice message)
+bool tool_check(const struct tool *tool, enum kafka_error error, struct slice message)
 {
     return !error || TOOL_FAIL_AS(tool, error, "%s", tool_error_text(tool, error, message));
 }
@@ -89,7 +89,7 @@ void tool_report_reason(const struct tool *tool)
     tool_report_failure(tool, "%s%s", client_reason(tool->client), needs_broker ? ": ask a broker, with --bootstrap-server" : "");
 }
 
-bool tool_accept(const struct tool *tool, int16_t error)
+bool tool_accept(const struct tool *tool, enum kafka_error error)
 {
     if (error) tool_report_reason(tool);
     return !error;

@@ -53,7 +53,7 @@ NODISCARD bool tool_connect(struct tool *tool);
 /* The sorted ids of the nodes that serve. The tool must be connected. */
 struct ids tool_node_ids(struct tool *tool);
 /* For the result of a function of admin.h: whether it is no error. */
-NODISCARD bool tool_accept(const struct tool *tool, int16_t error);
+NODISCARD bool tool_accept(const struct tool *tool, enum kafka_error error);
 /* Connects, and then makes the call. If that changes the metadata, the tool will not end before the brokers show the change. */
 #define TOOL_ASK(tool, call) (tool_connect(tool) && tool_accept((tool), (call)))
 /* The same for a caller that looks at the errors in the response itself: only fails if there is none. */
@@ -76,8 +76,8 @@ void tool_report_failure(const struct tool *tool, const char *format, ...) PRINT
 /* TOOL_FAIL() leaves the error of the last request as the command's (cli_error()). This leaves another. */
 #define TOOL_FAIL_AS(tool, error, ...) (cli_set_error(error), TOOL_FAIL((tool), __VA_ARGS__))
 /* The broker's message, or the usual one for the error. */
-const char *tool_error_text(const struct tool *tool, int16_t error, struct slice message);
+const char *tool_error_text(const struct tool *tool, enum kafka_error error, struct slice message);
 /* Whether `error` is none. */
-bool tool_check(const struct tool *tool, int16_t error, struct slice message);
+bool tool_check(const struct tool *tool, enum kafka_error error, struct slice message);
 
 #endif

@@ -20,7 +20,7 @@ bool topic_parse_assignment(struct tool *tool, struct topic_shape *shape)
     return true;
 }
 
-static void advise_on_creation(struct tool *tool, const char *name, const struct topic_shape *shape, int16_t error)
+static void advise_on_creation(struct tool *tool, const char *name, const struct topic_shape *shape, enum kafka_error error)
 {
     struct slice illegal = slice_str(name + strspn(name, TOPIC_NAME_CHARACTERS));
     int32_t brokers = tool_node_ids(tool).count;
@@ -55,7 +55,7 @@ bool topic_send_create(struct tool *tool, const char *name, const struct topic_s
     struct create_topics_request_topics topic = topic_make_creation(tool, name, shape);
     struct create_topics_response *answer;
     if (!TOOL_ASK_FOR(tool, answer, admin_create_topics(tool->client, CLIENT_ANY_NODE, &topic, 1, false, &answer))) return false;
-    int16_t error = answer->topics->error_code;
+    enum kafka_error error = answer->topics->error_code;
     *is_new = !error;
     if (error == KAFKA_TOPIC_ALREADY_EXISTS && tool_has(tool, "--if-not-exists")) return true;
     if (tool_accept(tool, error)) return true;

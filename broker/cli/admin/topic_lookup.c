@@ -82,7 +82,7 @@ const struct list_partition_reassignments_response *topic_lookup_moves(struct to
 {
     if (!tool_connect(tool)) return NULL;
     struct list_partition_reassignments_response *moves;
-    int16_t error = admin_list_reassignments(tool->client, CLIENT_ANY_NODE, &moves);
+    enum kafka_error error = admin_list_reassignments(tool->client, CLIENT_ANY_NODE, &moves);
     return (may_be_denied && error == KAFKA_CLUSTER_AUTHORIZATION_FAILED) || tool_accept(tool, error) ? moves : NULL;
 }
 

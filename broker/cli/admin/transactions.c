@@ -13,7 +13,7 @@
 
 /* ---- questions ---- */
 
-bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error)
+bool txn_tool_check(struct txn_tool *t, const char *subject, enum kafka_error error)
 {
     if (!error || client_failure(t->tool.client)) return tool_accept(&t->tool, error);
     bool will_pass = client_is_coordinator_moving(error) || error == KAFKA_CONCURRENT_TRANSACTIONS || error == KAFKA_LEADER_NOT_AVAILABLE ||
@@ -29,14 +29,15 @@ bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error)
 const struct list_transactions_response *txn_tool_list(struct txn_tool *t, int32_t broker, int64_t producer_id)
 {
     struct list_transactions_response *answer;
-    int16_t error = admin_list_transactions(t->tool.client, broker, producer_id, t->duration_ms, slice_str(t->id_pattern), &answer);
+    enum kafka_error error =
+        admin_list_transactions(t->tool.client, broker, producer_id, t->duration_ms, slice_str(t->id_pattern), &answer);
     return txn_tool_check(t, TEXT_OF(t->tool.arena, "broker %d", broker), error) ? answer : NULL;
 }
 
 const struct describe_transactions_response_transaction_states *txn_tool_describe(struct txn_tool *t, int32_t broker, struct slice id)
 {
     struct describe_transactions_response_transaction_states *state;
-    int16_t error = admin_describe_transaction(t->tool.client, broker, id, &state);
+    enum kafka_error error = admin_describe_transaction(t->tool.client, broker, id, &state);
     return txn_tool_check(t, TEXT_OF_SLICE(t->tool.arena, table_printable(t->tool.arena, id)), error) ? state : NULL;
 }
 

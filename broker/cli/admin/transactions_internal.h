@@ -37,7 +37,7 @@ static inline bool txn_tool_is_verb(const struct txn_tool *t) { return t->tool.c
 /* Runs the verb that has this name in Kafka's tool, and prints its rows. */
 NODISCARD bool txn_tool_run(struct txn_tool *t, const char *kafka_verb);
 /* Like tool_accept(), but an error that will pass sets `wants_retry` until the timeout. */
-NODISCARD bool txn_tool_check(struct txn_tool *t, const char *subject, int16_t error);
+NODISCARD bool txn_tool_check(struct txn_tool *t, const char *subject, enum kafka_error error);
 void txn_tool_put(struct txn_tool *t, int64_t number);
 void txn_tool_put_optional(struct txn_tool *t, bool is_present, int64_t number);
 /* The ids that one broker coordinates; only that of `producer_id`, unless it is -1. */

@@ -16,7 +16,7 @@ struct asked_replica {
     int32_t partition, broker;
 };
 
-static bool check_replica_answer(struct txn_tool *t, const struct asked_replica *at, int16_t error)
+static bool check_replica_answer(struct txn_tool *t, const struct asked_replica *at, enum kafka_error error)
 {
     return !error || txn_tool_check(t, TEXT_OF(t->tool.arena, "%.*s-%d", SLICE_ARG(at->topic), at->partition), error);
 }
@@ -123,7 +123,7 @@ static bool check_all_transactions_visible(struct txn_tool *t)
     struct client *client = t->tool.client;
     struct metadata_response_topics *topic = NULL;
     if (t->has_checked_rights) return true;
-    int16_t error = admin_describe_topic(client, CLIENT_ANY_NODE, SLICE_LITERAL(COORDINATORS_OF_TRANSACTIONS), &topic);
+    enum kafka_error error = admin_describe_topic(client, CLIENT_ANY_NODE, SLICE_LITERAL(COORDINATORS_OF_TRANSACTIONS), &topic);
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
         client_complain(client, "this user may not Describe the topic " COORDINATORS_OF_TRANSACTIONS);
     else if (topic)
@@ -246,8 +246,9 @@ bool txn_tool_abort(struct txn_tool *t)
                  (long long)t->producer_id, t->topic, at.partition))
         return false;
     t->is_confirmed = true;
-    int16_t error = admin_abort_transaction(tool->client, at.broker, (struct admin_partition){.topic = at.topic, .index = at.partition},
-                                            t->producer_id, (int16_t)t->producer_epoch, (int32_t)max_i64(t->coordinator_epoch, 0));
+    enum kafka_error error =
+        admin_abort_transaction(tool->client, at.broker, (struct admin_partition){.topic = at.topic, .index = at.partition}, t->producer_id,
+                                (int16_t)t->producer_epoch, (int32_t)max_i64(t->coordinator_epoch, 0));
     if (!check_replica_answer(t, &at, error)) return false;
     if (txn_tool_is_verb(t))
         tool_print(tool, "Aborted the transaction at offset %lld of %s-%d.\n", (long long)t->start_offset, t->topic, at.partition);

@@ -54,7 +54,7 @@ static bool is_member_assigned(struct client *client, const struct describe_grou
 static bool does_group_read(struct tool *tool, struct slice group, const char *topic, int64_t began_us)
 {
     struct client *client = tool->client;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct group_description described = {0};
     bool is_rebalancing = false;
     do {
@@ -92,7 +92,8 @@ static int64_t ask_for_undeleted_end(struct tool *tool, struct slice topic, cons
 {
     struct admin_partition asked = {.topic = topic, .index = partition->partition_index};
     int64_t end = 0;
-    int16_t error = admin_epoch_end(tool->client, partition->leader_id, asked, partition->leader_epoch, partition->leader_epoch - 1, &end);
+    enum kafka_error error =
+        admin_epoch_end(tool->client, partition->leader_id, asked, partition->leader_epoch, partition->leader_epoch - 1, &end);
     return error ? ROW_UNKNOWN : max_i64(end, 0);
 }
 
@@ -114,7 +115,7 @@ static bool lower_offsets_of_group(struct tool *tool, const struct group_listing
     struct group_rows committed = {.arena = tool->arena}, lowered = {.arena = tool->arena};
     bool is_share = slice_equal_str(listing->protocol_type, "share");
     struct slice shown = table_printable(tool->arena, listing->group);
-    int16_t error = (is_share ? group_fetch_share_offsets : group_fetch_offsets)(tool->client, listing->group, &committed);
+    enum kafka_error error = (is_share ? group_fetch_share_offsets : group_fetch_offsets)(tool->client, listing->group, &committed);
     for (size_t i = 0; !error && i < committed.count; i++) {
         const struct group_row *row = &committed.at[i], *log = group_rows_find(ends, row->topic, row->partition);
         if (log && row->committed > log->end) group_rows_add(&lowered, row->topic, row->partition)->target = log->end;

@@ -31,7 +31,7 @@ static bool has_plan_response(struct plan_batch *batch)
     return has_response;
 }
 
-static void settle_plan_change(struct plan_batch *batch, const struct plan_change *change, int16_t error, struct slice message)
+static void settle_plan_change(struct plan_batch *batch, const struct plan_change *change, enum kafka_error error, struct slice message)
 {
     struct tool *tool = batch->tool;
     const char *reason = tool_error_text(tool, error, message);
@@ -43,7 +43,7 @@ static void settle_plan_change(struct plan_batch *batch, const struct plan_chang
 }
 
 /* Kafka returns the results for topics in any order. */
-static void settle_topic_change(struct plan_batch *batch, struct slice topic, int16_t error, struct slice message)
+static void settle_topic_change(struct plan_batch *batch, struct slice topic, enum kafka_error error, struct slice message)
 {
     for (int32_t i = 0; i < batch->count; i++)
         if (slice_equal(batch->changes[i].entry->key, topic)) settle_plan_change(batch, &batch->changes[i], error, message);
@@ -114,7 +114,7 @@ static void delete_planned_topics(struct plan_batch *batch)
 static void alter_planned_quotas(struct plan_batch *batch)
 {
     for (const struct plan_change *change = batch->changes; change < batch->changes + batch->count && !batch->has_failed; change++) {
-        int16_t error = config_quotas_send(batch->tool, &change->entry->quota, &change->edit, batch->only_validates);
+        enum kafka_error error = config_quotas_send(batch->tool, &change->entry->quota, &change->edit, batch->only_validates);
         if (has_plan_response(batch)) settle_plan_change(batch, change, error, slice_str(client_reason(batch->tool->client)));
     }
 }

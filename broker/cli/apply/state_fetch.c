@@ -7,7 +7,7 @@
 
 #define TOPICS_PER_REQUEST 100 /* a node with little memory describes only about 1,500 at once */
 
-static bool check_fetched(struct tool *tool, const char *what, int16_t error, struct slice message)
+static bool check_fetched(struct tool *tool, const char *what, enum kafka_error error, struct slice message)
 {
     return !error || TOOL_FAIL(tool, "cannot read %s: %s", what, tool_error_text(tool, error, message));
 }

@@ -196,7 +196,7 @@ static enum attempt step_check_group(struct job *job, void *context)
     const struct group_to_restore *group = context;
     struct slice name = pb_slice(group->saved->name);
     struct group_description described;
-    int16_t error = group_describe(job->client, name, &described);
+    enum kafka_error error = group_describe(job->client, name, &described);
     enum attempt attempt = error == KAFKA_GROUP_ID_NOT_FOUND ? ATTEMPT_DONE : job_outcome(job, error);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (!error && described.group->members_count > 0)

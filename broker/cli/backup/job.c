@@ -108,14 +108,14 @@ bool job_run(struct job *job, job_step_fn *step, void *context)
     }
 }
 
-enum attempt job_judge(struct job *job, int16_t error, struct slice message)
+enum attempt job_judge(struct job *job, enum kafka_error error, struct slice message)
 {
     if (!error) return ATTEMPT_DONE;
     job_fail(job, "%s: %s", kafka_error_name(error), message.n ? job_printable(job, message) : kafka_error_message(error));
     return kafka_error_is_retriable(error) ? ATTEMPT_AGAIN : ATTEMPT_FAILED;
 }
 
-enum attempt job_outcome(struct job *job, int16_t error)
+enum attempt job_outcome(struct job *job, enum kafka_error error)
 {
     enum err failure = client_failure(job->client);
     if (!error || !failure) return job_judge(job, error, slice_str(client_reason(job->client)));
@@ -149,7 +149,7 @@ enum attempt job_ask_offset(struct job *job, struct topic_route *route, int32_t 
     struct list_offsets_request_partitions partition = {.partition_index = index, .current_leader_epoch = leader.epoch, .timestamp = which};
     struct list_offsets_request_topics topic = {.name = slice_str(route->name), .partitions = &partition, .partitions_count = 1};
     struct list_offsets_response *answer;
-    int16_t error = admin_list_offsets(job->client, leader.id, &topic, 1, ADMIN_READ_UNCOMMITTED, &answer);
+    enum kafka_error error = admin_list_offsets(job->client, leader.id, &topic, 1, ADMIN_READ_UNCOMMITTED, &answer);
     if (error) return job_outcome(job, error);
     if (answer->topics_count != 1 || answer->topics->partitions_count != 1)
         return JOB_GIVE_UP(job, "the response to ListOffsets does not match the request");

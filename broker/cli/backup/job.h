@@ -47,12 +47,12 @@ bool job_connect(struct job *job);
 bool job_run(struct job *job, job_step_fn *step, void *context);
 struct arena *job_scratch(struct job *job);
 /* What follows from an error code in an answer. Sets the reason; `message` may be null. */
-enum attempt job_judge(struct job *job, int16_t error, struct slice message);
+enum attempt job_judge(struct job *job, enum kafka_error error, struct slice message);
 /* These two set the reason and return ATTEMPT_AGAIN and ATTEMPT_FAILED. */
 #define JOB_AGAIN(job, ...)   (job_fail(job, __VA_ARGS__), ATTEMPT_AGAIN)
 #define JOB_GIVE_UP(job, ...) (job_fail(job, __VA_ARGS__), ATTEMPT_FAILED)
 /* What follows from the result of a function of admin.h. Sets the reason. */
-enum attempt job_outcome(struct job *job, int16_t error);
+enum attempt job_outcome(struct job *job, enum kafka_error error);
 
 /* ---- leaders, for steps. False: the reason is set, and the step returns ATTEMPT_AGAIN. ---- */
 

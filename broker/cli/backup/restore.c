@@ -144,7 +144,7 @@ static const struct create_topics_response_topics *ask_creation(struct job *job,
                                                                 enum attempt *attempt)
 {
     struct create_topics_response *answer;
-    int16_t error = admin_create_topics(job->client, CLIENT_ANY_NODE, topic, 1, is_trial, &answer);
+    enum kafka_error error = admin_create_topics(job->client, CLIENT_ANY_NODE, topic, 1, is_trial, &answer);
     if (error == KAFKA_TOPIC_ALREADY_EXISTS)
         *attempt = JOB_GIVE_UP(job, "it exists, and a restore overwrites nothing: delete it, or choose the others with --topic");
     else if (error == KAFKA_INVALID_REPLICATION_FACTOR)
@@ -243,7 +243,7 @@ static enum attempt step_try_tiering(struct job *job, void *context)
     put_new_setting(&wanted, SLICE_LITERAL("retention.ms"), SLICE_LITERAL("-1"));
     put_new_setting(&wanted, SLICE_LITERAL("retention.bytes"), SLICE_LITERAL("-1"));
     put_new_setting(&wanted, SLICE_LITERAL(TIERED_SETTING), SLICE_LITERAL("true"));
-    int16_t error = admin_create_topics(job->client, CLIENT_ANY_NODE, &wanted, 1, true, &answer);
+    enum kafka_error error = admin_create_topics(job->client, CLIENT_ANY_NODE, &wanted, 1, true, &answer);
     if (!answer) return job_outcome(job, error);
     topic->lacks_tiering = error == KAFKA_INVALID_CONFIG;
     if (topic->lacks_tiering)
@@ -346,7 +346,7 @@ static enum attempt step_check_brokers(struct job *job, void *)
     const struct client_node *nodes = client_nodes(job->client, &count);
     for (size_t i = 0; i < count; i++) {
         struct api_versions_response *answer;
-        int16_t error = admin_api_versions(job->client, nodes[i].id, &answer);
+        enum kafka_error error = admin_api_versions(job->client, nodes[i].id, &answer);
         if (error) return job_outcome(job, error);
         if (slice_is_null(answer->skiff_version))
             return JOB_GIVE_UP(
@@ -362,7 +362,7 @@ static enum attempt step_find_target_level(struct job *job, void *context)
 {
     struct topic_to_restore *topic = context;
     struct api_versions_response *answer;
-    int16_t error = admin_api_versions(job->client, CLIENT_ANY_NODE, &answer);
+    enum kafka_error error = admin_api_versions(job->client, CLIENT_ANY_NODE, &answer);
     if (error) return job_outcome(job, error);
     CODEC_EACH (feature, answer, finalized_features)
         if (slice_equal_str(feature->name, FEATURE_SKIFF)) topic->level = (uint32_t)feature->max_version_level;
@@ -373,7 +373,7 @@ static enum attempt step_find_target_level(struct job *job, void *context)
 static bool try_topic_at_level(struct job *job, struct topic_to_restore *topic)
 {
     if (job_run(job, step_try_topic, topic)) return true;
-    int16_t error = client_error(job->client);
+    enum kafka_error error = client_error(job->client);
     if ((error != KAFKA_INVALID_CONFIG && error != KAFKA_UNSUPPORTED_VERSION) || !job_run(job, step_find_target_level, topic)) return false;
     for (size_t i = 0; i < topic->saved->n_settings; i++) {
         const Skiff__BackupSetting *setting = topic->saved->settings[i];

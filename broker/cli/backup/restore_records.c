@@ -65,7 +65,7 @@ static enum attempt step_upload(struct job *job, void *context)
     struct produce_response_partition_responses *got;
     for (int32_t i = 0; i < u->count; i++) batches[i] = buf_slice(u->batches[i]);
     if (!job_find_leader(job, u->route, u->partition)) return ATTEMPT_AGAIN;
-    int16_t error = admin_produce(job->client, u->route->leaders[u->partition].id, partition, batches, u->count, true, &got);
+    enum kafka_error error = admin_produce(job->client, u->route->leaders[u->partition].id, partition, batches, u->count, true, &got);
     return got ? judge_uploaded(job, u, got) : job_outcome(job, error);
 }
 
@@ -167,7 +167,7 @@ static enum attempt remove_gaps_at(struct job *job, const struct gap_removal *re
         topic.partitions[topic.partitions_count++] = (struct delete_records_request_partitions){.partition_index = p, .offset = start};
         is_done[p] = true;
     }
-    int16_t error = admin_delete_records(job->client, leader, &topic, &answer);
+    enum kafka_error error = admin_delete_records(job->client, leader, &topic, &answer);
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) return JOB_AGAIN(job, "the high watermark of a new leader is still behind");
     return job_outcome(job, error);
 }

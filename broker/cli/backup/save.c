@@ -55,7 +55,7 @@ static enum attempt step_list_topics(struct job *job, void *context)
     Skiff__Backup *backup = context;
     struct metadata_response *answer;
     struct list_partition_reassignments_response *moves;
-    int16_t error = admin_agreed_metadata(job->client, SLICE_NULL, &answer);
+    enum kafka_error error = admin_agreed_metadata(job->client, SLICE_NULL, &answer);
     if (error || (error = admin_list_reassignments(job->client, CLIENT_ANY_NODE, &moves))) return job_outcome(job, error);
     backup->cluster_id = pb_lend(job->cluster_id);
     backup->topics = manifest_list(job, (size_t)answer->topics_count);
@@ -82,7 +82,7 @@ static enum attempt step_save_settings(struct job *job, void *context)
 {
     Skiff__BackupTopic *topic = context;
     struct describe_configs_response_results *answer;
-    int16_t error = admin_topic_configs(job->client, CLIENT_ANY_NODE, slice_str(topic->name), &answer);
+    enum kafka_error error = admin_topic_configs(job->client, CLIENT_ANY_NODE, slice_str(topic->name), &answer);
     if (error) return job_outcome(job, error);
     topic->settings = manifest_list(job, (size_t)answer->configs_count);
     for (int32_t i = 0; i < answer->configs_count; i++) {

@@ -198,7 +198,7 @@ static enum attempt step_download(struct job *job, void *context)
                                 .wait_ms = FETCH_WAIT_MS,
                                 .is_read_committed = true};
     struct fetch_response_partitions *got;
-    int16_t error = admin_fetch(job->client, leader.id, fetch, &got);
+    enum kafka_error error = admin_fetch(job->client, leader.id, fetch, &got);
     if (error == KAFKA_THROTTLING_QUOTA_EXCEEDED) return JOB_AGAIN(job, "a quota throttles the backup");
     if (!got) return job_outcome(job, error);
     if (got->error_code == KAFKA_OFFSET_OUT_OF_RANGE || got->diverging_epoch.end_offset >= 0) return follow_log_start(job, d);

@@ -108,7 +108,7 @@ static enum attempt step_name_aside_topic(struct job *job, void *context)
     uuid_text(aside->topic_id, id);
     if (strcmp(aside->topic, id) != 0) return ATTEMPT_DONE;
     struct metadata_response *answer;
-    int16_t error = admin_metadata(job->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &answer);
+    enum kafka_error error = admin_metadata(job->client, CLIENT_ANY_NODE, NULL, ADMIN_ALL, &answer);
     for (int32_t i = 0; answer && i < answer->topics_count; i++)
         if (uuid_equal(answer->topics[i].topic_id, aside->topic_id)) aside->topic = arena_text(&job->arena, answer->topics[i].name);
     return job_outcome(job, error);
@@ -120,7 +120,7 @@ static enum attempt step_find_aside_topic(struct job *job, void *context)
     bool is_own = job->options->topic_count == 0;
     const char *name = is_own ? r->aside.topic : job->options->topics[0];
     struct metadata_response_topics *topic;
-    int16_t error = admin_describe_topic(job->client, CLIENT_ANY_NODE, slice_str(name), &topic);
+    enum kafka_error error = admin_describe_topic(job->client, CLIENT_ANY_NODE, slice_str(name), &topic);
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
         return JOB_GIVE_UP(job, "cluster %s has no topic %s: check --bootstrap-server, or create a topic and name it with --topic",
                            job->cluster_id, job_printable(job, slice_str(name)));
@@ -140,7 +140,8 @@ static enum attempt step_refuse_compacted(struct job *job, void *context)
 {
     const char *name = ((const struct aside_restore *)context)->route.name;
     struct slice policy;
-    int16_t error = admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, slice_str(name), "cleanup.policy", &policy);
+    enum kafka_error error =
+        admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, slice_str(name), "cleanup.policy", &policy);
     if (error) return job_outcome(job, error);
     if (!policy.p) return JOB_GIVE_UP(job, "the broker does not tell the cleanup.policy of %s", name);
     if (!strstr(arena_text(&job->arena, policy), "compact")) return ATTEMPT_DONE;
@@ -156,7 +157,7 @@ static enum attempt step_limit_merging(struct job *job, void *context)
     struct aside_restore *r = context;
     struct slice name = slice_str(r->route.name), value;
     int64_t limit = 0;
-    int16_t error = admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, name, "max.message.bytes", &value);
+    enum kafka_error error = admin_read_setting(job->client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, name, "max.message.bytes", &value);
     r->merged_max = str_parse_i64(value, &limit) ? min_size((size_t)limit / 2, ASIDE_MERGED_MAX) : ASIDE_MERGED_MAX;
     return error == KAFKA_TOPIC_AUTHORIZATION_FAILED ? ATTEMPT_DONE : job_outcome(job, error);
 }
@@ -222,7 +223,7 @@ static enum attempt step_produce_aside(struct job *job, void *context)
     struct slice batch = buf_slice(r->sending);
     struct produce_response_partition_responses *got;
     if (!job_find_leader(job, &r->route, partition.index)) return ATTEMPT_AGAIN;
-    int16_t error = admin_produce(job->client, r->route.leaders[partition.index].id, partition, &batch, 1, true, &got);
+    enum kafka_error error = admin_produce(job->client, r->route.leaders[partition.index].id, partition, &batch, 1, true, &got);
     if (error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
         return JOB_GIVE_UP(job,
                            "%s-%d has lost records that were restored. To restore all of them again, remove the file restored-to-* in %s",

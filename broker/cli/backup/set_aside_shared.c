@@ -36,7 +36,7 @@ static enum attempt step_fetch_compared(struct job *job, void *context)
                                 .bytes = COMPARED_FETCH_BYTES,
                                 .wait_ms = COMPARED_FETCH_WAIT_MS};
     struct fetch_response_partitions *got;
-    int16_t error = admin_fetch(job->client, leader.id, fetch, &got);
+    enum kafka_error error = admin_fetch(job->client, leader.id, fetch, &got);
     c->left = SLICE_NULL;
     if (!got) return job_outcome(job, error);
     if (got->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED || got->error_code == KAFKA_CORRUPT_MESSAGE) {

@@ -10,11 +10,11 @@
 
 /* ---- what the user may not describe ---- */
 
-static int16_t try_topic_names(struct client *client, int32_t node, const struct slice *names, size_t count)
+static enum kafka_error try_topic_names(struct client *client, int32_t node, const struct slice *names, size_t count)
 {
     for (size_t at = 0; at < count; at += TOPICS_PER_REQUEST) {
         struct metadata_response *response = NULL;
-        int16_t error = admin_metadata(client, node, names + at, (int32_t)min_size(count - at, TOPICS_PER_REQUEST), &response);
+        enum kafka_error error = admin_metadata(client, node, names + at, (int32_t)min_size(count - at, TOPICS_PER_REQUEST), &response);
         if (!response) return error;
         CODEC_EACH (topic, response, topics)
             if (topic->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
@@ -24,11 +24,11 @@ static int16_t try_topic_names(struct client *client, int32_t node, const struct
 }
 
 /* A broker checks the permission before it checks whether it is the coordinator. */
-static int16_t try_transactional_ids(struct client *client, int32_t node, const struct slice *ids, size_t count)
+static enum kafka_error try_transactional_ids(struct client *client, int32_t node, const struct slice *ids, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct describe_transactions_response_transaction_states *state = NULL;
-        int16_t error = admin_describe_transaction(client, node, ids[i], &state);
+        enum kafka_error error = admin_describe_transaction(client, node, ids[i], &state);
         if (!state) return error;
         if (error == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
             return client_judge(client, error, SLICE_LITERAL("this user may not Describe all transactional ids"));
@@ -38,13 +38,13 @@ static int16_t try_transactional_ids(struct client *client, int32_t node, const 
 
 /* An Allow hides a name from other users only by ending allow.everyone.if.no.acl.found for it. A wildcard has ended that for all names, and
  * then the Allows, which may be very many, need not be read. */
-static int16_t describe_hiding_acls(struct client *client, int32_t node, enum acl_resource resource, struct acl **acls, size_t *count,
-                                    bool *has_wildcard)
+static enum kafka_error describe_hiding_acls(struct client *client, int32_t node, enum acl_resource resource, struct acl **acls,
+                                             size_t *count, bool *has_wildcard)
 {
     struct acl filter = {.resource = (int8_t)resource, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY}, wildcards = filter;
     wildcards.pattern = ACL_LITERAL;
     wildcards.name = SLICE_LITERAL("*");
-    int16_t error = admin_describe_acls(client, node, &wildcards, acls, count);
+    enum kafka_error error = admin_describe_acls(client, node, &wildcards, acls, count);
     if (error) return error;
     *has_wildcard = *count > 0;
     if (*has_wildcard) filter.permission = ACL_DENY;
@@ -53,15 +53,15 @@ static int16_t describe_hiding_acls(struct client *client, int32_t node, enum ac
 
 /* Names that the same ACLs cover get the same answer. So it is enough to try one name that only wildcards cover, and one for each other
  * pattern. The broker decides, because only it knows the user's principal and the super users. */
-int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource)
+enum kafka_error list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource)
 {
-    int16_t (*try_names)(struct client *, int32_t, const struct slice *, size_t) =
+    enum kafka_error (*try_names)(struct client *, int32_t, const struct slice *, size_t) =
         resource == ACL_TOPIC ? try_topic_names : try_transactional_ids;
     struct acl *acls = NULL;
     bool has_wildcard = false;
     struct slice unused = SLICE_LITERAL(UNUSED_NAME);
     size_t acl_count = 0, count = 0;
-    int16_t error = try_names(client, node, &unused, 1);
+    enum kafka_error error = try_names(client, node, &unused, 1);
     if (error) return error;
     error = describe_hiding_acls(client, node, resource, &acls, &acl_count, &has_wildcard);
     if (error == KAFKA_CLUSTER_AUTHORIZATION_FAILED)

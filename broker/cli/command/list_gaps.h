@@ -11,7 +11,7 @@
 
 /* Returns KAFKA_NONE if the user may describe every topic (ACL_TOPIC) or every transactional id (ACL_TRANSACTIONAL_ID). After an error,
  * client_reason() says what the user lacks, or which request has failed. A denial appears in the audit log, so do not poll this. */
-NODISCARD int16_t list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource);
+enum kafka_error list_gaps_check_rights(struct client *client, int32_t node, enum acl_resource resource);
 /* Whether a partition of the coordinators' topic has no leader among the client's nodes. False if the user may not see that topic. */
 bool list_gaps_lacks_coordinator(struct client *client, const char *topic);
 /* The same, and says so on stderr. */

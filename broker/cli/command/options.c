@@ -92,18 +92,18 @@ int cli_failed(const struct cli_command *command, const char *format, ...)
     return CLI_FAILED;
 }
 
-static int16_t first_error;
+static enum kafka_error first_error;
 
-void cli_set_error(int16_t error)
+void cli_set_error(enum kafka_error error)
 {
     if (!first_error) first_error = error;
 }
 
-int16_t cli_error(void) { return first_error; }
+enum kafka_error cli_error(void) { return first_error; }
 
 int cli_refused(const struct cli_command *command, struct refusal refusal)
 {
-    cli_set_error((int16_t)refusal.error);
+    cli_set_error(refusal.error);
     return cli_failed(command, "%.*s", SLICE_ARG(refusal.message));
 }
 

@@ -117,8 +117,8 @@ int cli_failed(const struct cli_command *command, const char *format, ...) PRINT
 #define cli_note(...) ((void)cli_failed(__VA_ARGS__))
 /* The Kafka error for which this process's command has failed, for --json and the console. The first one that is set stays.
  * 0: none is. */
-void cli_set_error(int16_t error);
-int16_t cli_error(void);
+void cli_set_error(enum kafka_error error);
+enum kafka_error cli_error(void);
 /* cli_failed() with the message, and cli_set_error(). */
 int cli_refused(const struct cli_command *command, struct refusal refusal);
 

@@ -78,7 +78,7 @@ bool page_find_topic(struct page_job *job, struct slice topic, struct group_rows
 {
     struct group_scope scope = {.topic = topic};
     *rows = (struct group_rows){.arena = job->arena};
-    int16_t error = group_add_scope(job->client, &scope, rows);
+    enum kafka_error error = group_add_scope(job->client, &scope, rows);
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || error == KAFKA_INVALID_TOPIC_EXCEPTION) return page_lacks_topic(job, scope.topic);
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) return page_lacks_right(job, "Describe the topic", scope.topic);
     group_rows_sort(rows);

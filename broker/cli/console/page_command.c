@@ -125,7 +125,7 @@ static struct slice tidy_command_messages(struct page_job *job, const char *comm
     return tidy;
 }
 
-static unsigned status_of_command_error(int16_t error)
+static unsigned status_of_command_error(enum kafka_error error)
 {
     switch (error) {
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:

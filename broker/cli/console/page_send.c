@@ -123,7 +123,7 @@ static struct buf *build_posted_batch(const struct posted_record *posted)
 }
 
 /* HTTP_TIMED_OUT stands for every error that may come after the append. */
-static unsigned status_of_refusal(int16_t error)
+static unsigned status_of_refusal(enum kafka_error error)
 {
     switch (error) {
     case KAFKA_MESSAGE_TOO_LARGE:

@@ -260,7 +260,7 @@ static void scan_ranges_in_one_fetch(struct record_scan *scan, struct scan_range
                                           .offset = next_fetch_offset(scan, ranges[i]),
                                           .bytes = (int32_t)share,
                                           .is_read_committed = true};
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (count > 1) error = admin_fetch_several(scan->client, leader, fetches, (int32_t)count, &topic);
     for (size_t i = 0; i < count; i++) {
         ranges[i]->is_unread = error != KAFKA_NONE;

@@ -32,7 +32,7 @@ static struct fault_result ask_each_broker(struct client *client, Skiff__FaultRe
         if (!response) continue;
         result.error = response->error;
         result.member = response->member;
-        if (client_is_coordinator_moving((int16_t)result.error)) continue;
+        if (client_is_coordinator_moving(result.error)) continue;
         if (result.error || request.body_case == SKIFF__FAULT_REQUEST__BODY_ACTION) break;
         merge_fault_rules(client_arena(client), &result, response);
         if (request.body_case == SKIFF__FAULT_REQUEST__BODY_ADD && result.rule_count > 0) request.id = result.rules->id;
@@ -60,8 +60,7 @@ struct fault_result fault_client_send(struct client *client, const Skiff__FaultR
     if (request->body_case == SKIFF__FAULT_REQUEST__BODY_ADD) return add_on_all_brokers(client, *request);
     int64_t began_us = client_now_us(client);
     struct fault_result result = ask_each_broker(client, *request);
-    while (client_is_coordinator_moving((int16_t)result.error) && client_may_try_again(client, began_us))
-        result = ask_each_broker(client, *request);
+    while (client_is_coordinator_moving(result.error) && client_may_try_again(client, began_us)) result = ask_each_broker(client, *request);
     if (!result.error && request->id && result.rule_count == 0) {
         result.error = KAFKA_RESOURCE_NOT_FOUND;
         client_complain(client, "there is no fault %lld: it was removed, or its brokers have restarted", (long long)request->id);

@@ -21,7 +21,7 @@
 
 /* ---- for all actions ----------------------------------------------------------------------------------------------- */
 
-int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, int16_t error)
+int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, enum kafka_error error)
 {
     bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
     const char *reason = is_unanswered ? client_reason(client) : "";
@@ -96,10 +96,10 @@ int group_command_list(struct client *client, const struct group_options *option
 
 /* ---- --delete, --delete-offsets ------------------------------------------------------------------------------------ */
 
-static int16_t delete_group_with_progress(struct client *client, struct slice group)
+static enum kafka_error delete_group_with_progress(struct client *client, struct slice group)
 {
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_delete(client, group);
+    enum kafka_error error = group_delete(client, group);
     progress_end(progress);
     return error;
 }
@@ -110,7 +110,7 @@ static int delete_groups_as_kafka(struct client *client, const struct slice *gro
     struct names deleted = {.arena = client_arena(client)}, refused = deleted;
     int status = 0;
     for (size_t i = 0; i < count; i++) {
-        int16_t error = delete_group_with_progress(client, groups[i]);
+        enum kafka_error error = delete_group_with_progress(client, groups[i]);
         struct slice name = table_printable(deleted.arena, groups[i]);
         if (error)
             NAMES_ADD(&refused, "* Group '%.*s' could not be deleted due to: %s", SLICE_ARG(name), kafka_error_message(error));
@@ -140,7 +140,7 @@ int group_command_delete(struct client *client, const struct group_options *opti
     int status = !group_command_groups(client, options, &groups, &count);
     if (options->style == GROUP_STYLE_KAFKA) return status | delete_groups_as_kafka(client, groups, count);
     for (size_t i = 0; i < count; i++) {
-        int16_t error = delete_group_with_progress(client, groups[i]);
+        enum kafka_error error = delete_group_with_progress(client, groups[i]);
         if (error == KAFKA_NON_EMPTY_GROUP)
             status =
                 cli_failed(&options->command, "group %.*s has members: it can be deleted only while it has none", SLICE_ARG(groups[i]));
@@ -155,7 +155,7 @@ int group_command_delete(struct client *client, const struct group_options *opti
 }
 
 /* Adds a row that says that the topic does not exist. */
-static void put_missing(struct table *table, struct slice topic, int16_t error)
+static void put_missing(struct table *table, struct slice topic, enum kafka_error error)
 {
     table_put(table, topic);
     table_put_number(table, -1);
@@ -184,13 +184,13 @@ int group_command_delete_offsets(struct client *client, const struct group_optio
     table_begin(&table, client_arena(client), "TOPIC,PARTITION,STATUS");
     for (size_t i = 0; i < options->topic_count; i++) {
         const struct group_scope *scope = &options->topics[i];
-        int16_t error = group_add_scope(client, scope, &rows);
+        enum kafka_error error = group_add_scope(client, scope, &rows);
         if (error) put_missing(&table, scope->topic, error);
         status |= error != KAFKA_NONE;
     }
     group_rows_sort(&rows);
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_delete_offsets(client, options->groups[0], &rows);
+    enum kafka_error error = group_delete_offsets(client, options->groups[0], &rows);
     progress_end(progress);
     if (error == KAFKA_NON_EMPTY_GROUP)
         return cli_failed(&options->command,

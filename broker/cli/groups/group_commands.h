@@ -24,6 +24,6 @@ NODISCARD bool group_reset_commit_plan(struct client *client, const struct group
 /* The groups that the options name, or with --all-groups all groups of consumers. False: some are missing, and stderr says why. */
 bool group_command_groups(struct client *client, const struct group_options *options, struct slice **groups, size_t *count);
 /* Writes "NAME: what is wrong (ERROR_NAME)", and client_reason(). Returns 1. */
-int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, int16_t error);
+int group_command_complain_of(const struct group_options *options, struct client *client, struct slice name, enum kafka_error error);
 
 #endif

@@ -44,7 +44,7 @@ static void measure_group(struct client *client, struct group_rows *rows, bool i
 
 static int describe_offsets(struct client *client, const struct group_options *options, struct group_report *report, bool is_verbose)
 {
-    int16_t error = group_fetch_offsets(client, report->group->group_id, &report->rows);
+    enum kafka_error error = group_fetch_offsets(client, report->group->group_id, &report->rows);
     if (error) return group_command_complain_of(options, client, report->group->group_id, error);
     group_add_assigned(client, report->group, &report->rows);
     group_rows_sort(&report->rows);
@@ -62,7 +62,7 @@ static int describe_group(struct client *client, const struct group_options *opt
     bool is_verbose = options->has[GROUP_OPTION_VERBOSE];
     struct group_description described;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_describe(client, group, &described);
+    enum kafka_error error = group_describe(client, group, &described);
     progress_end(progress);
     if (error == KAFKA_GROUP_ID_NOT_FOUND && options->style == GROUP_STYLE_KAFKA) {
         (void)printf("\nError: Consumer group '%.*s' does not exist.\n", SLICE_ARG(table_printable(arena, group)));

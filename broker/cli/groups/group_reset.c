@@ -13,6 +13,7 @@
 #include "proto/errors.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -92,7 +93,7 @@ static bool take_plan(struct reset *reset)
 
 static bool take_committed(struct reset *reset, struct group_rows *rows)
 {
-    int16_t error = (reset->is_share ? group_fetch_share_offsets : group_fetch_offsets)(reset->client, reset->group, rows);
+    enum kafka_error error = (reset->is_share ? group_fetch_share_offsets : group_fetch_offsets)(reset->client, reset->group, rows);
     if (error == KAFKA_GROUP_ID_NOT_FOUND && reset->is_share) error = KAFKA_NONE;
     group_rows_sort(rows);
     return !error || !group_command_complain_of(reset->options, reset->client, reset->group, error);
@@ -102,7 +103,7 @@ static bool take_topics(struct reset *reset)
 {
     for (size_t i = 0; i < reset->options->topic_count; i++) {
         const struct group_scope *scope = &reset->options->topics[i];
-        int16_t error = group_add_scope(reset->client, scope, &reset->rows);
+        enum kafka_error error = group_add_scope(reset->client, scope, &reset->rows);
         if (error) return !group_command_complain_of(reset->options, reset->client, scope->topic, error);
     }
     return true;
@@ -115,7 +116,7 @@ static bool take_partitions(struct reset *reset)
                                                                    : take_committed(reset, &reset->rows);
     if (!is_fine) return false;
     group_rows_sort(&reset->rows);
-    int16_t error = group_find_leaders(reset->client, &reset->rows);
+    enum kafka_error error = group_find_leaders(reset->client, &reset->rows);
     if (error) return !group_command_complain_of(reset->options, reset->client, reset->group, error);
     for (size_t i = 0; i < reset->rows.count; i++) {
         const struct group_row *row = &reset->rows.at[i];
@@ -132,7 +133,7 @@ static bool take_partitions(struct reset *reset)
 static bool ask_offsets(struct reset *reset, int64_t timestamp)
 {
     struct progress *progress = progress_begin("asking the leaders of %zu partitions", reset->rows.count);
-    int16_t error = group_ask_offsets(reset->client, &reset->rows, timestamp);
+    enum kafka_error error = group_ask_offsets(reset->client, &reset->rows, timestamp);
     progress_end(progress);
     return !error || !group_command_complain_of(reset->options, reset->client, reset->group, error);
 }
@@ -226,7 +227,7 @@ static bool aim(struct reset *reset)
     if (how == GROUP_OPTION_TO_DATETIME) return aim_at_time(reset, options->number);
     if (how == GROUP_OPTION_BY_DURATION) {
         int64_t then_ms = 0;
-        return aim_at_time(reset, __builtin_sub_overflow(now_ms, options->number, &then_ms) ? INT64_MAX : then_ms);
+        return aim_at_time(reset, ckd_sub(&then_ms, now_ms, options->number) ? INT64_MAX : then_ms);
     }
     if (how == GROUP_OPTION_TO_OFFSET && options->is_offset_or_time && options->number >= UNITS_BARE_TIME_MIN &&
         options->number < UNITS_BARE_TIME_MAX) {
@@ -249,7 +250,8 @@ static bool is_inactive(struct reset *reset)
 {
     struct group_description described = {0};
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = (reset->options->takes_share_groups ? group_describe_any : group_describe)(reset->client, reset->group, &described);
+    enum kafka_error error =
+        (reset->options->takes_share_groups ? group_describe_any : group_describe)(reset->client, reset->group, &described);
     const struct describe_groups_response_groups *group = described.group;
     progress_end(progress);
     reset->is_share = error ? reset->options->is_new_share_group : group_is_share(group);
@@ -270,7 +272,7 @@ static bool commit_reset(struct reset *reset)
 {
     if (reset->rows.count == 0) return true;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = (reset->is_share ? group_commit_shares : group_commit)(reset->client, reset->group, &reset->rows);
+    enum kafka_error error = (reset->is_share ? group_commit_shares : group_commit)(reset->client, reset->group, &reset->rows);
     progress_end(progress);
     if (!error) return true;
     if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_NON_EMPTY_GROUP)

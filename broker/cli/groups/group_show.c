@@ -18,7 +18,7 @@
 #define REASONS_SHOWN 5
 #define GROUP_TYPES   "classic,consumer,share,streams"
 
-bool group_fail(struct tool *tool, struct slice name, int16_t error)
+bool group_fail(struct tool *tool, struct slice name, enum kafka_error error)
 {
     bool is_unanswered = error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_REQUEST_TIMED_OUT;
     if (error == KAFKA_NON_EMPTY_GROUP) return TOOL_FAIL(tool, "group %.*s has members: stop them first", SLICE_ARG(name));
@@ -33,7 +33,7 @@ bool group_look_up(struct tool *tool, const char *name, struct group_description
     size_t count = 0;
     if (!tool_connect(tool)) return false;
     struct progress *progress = progress_begin("waiting for the coordinator");
-    int16_t error = group_describe_any(tool->client, slice_str(name), described);
+    enum kafka_error error = group_describe_any(tool->client, slice_str(name), described);
     progress_end(progress);
     if (error != KAFKA_GROUP_ID_NOT_FOUND) return !error || group_fail(tool, slice_str(name), error);
     (void)group_list(tool->client, &listings, &count);
@@ -45,10 +45,10 @@ bool group_look_up(struct tool *tool, const char *name, struct group_description
 
 /* ---- list ---- */
 
-static int16_t measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic, int64_t *ages_left_us,
-                                   struct group_lag *lag)
+static enum kafka_error measure_shown_group(struct tool *tool, const struct group_description *described, const char *topic,
+                                            int64_t *ages_left_us, struct group_lag *lag)
 {
-    int16_t error = group_lag_load(tool->client, described->group, topic, lag);
+    enum kafka_error error = group_lag_load(tool->client, described->group, topic, lag);
     int64_t began_us = client_now_us(tool->client);
     if (!error) group_lag_judge(tool->client, lag, &(struct lag_budget){.until_us = began_us + *ages_left_us});
     *ages_left_us -= client_now_us(tool->client) - began_us;
@@ -65,7 +65,7 @@ static bool list_one_group(struct listing *listing, const struct group_listing *
         !group_options_choose(tool->arena, group->type, tool_value(tool, "--type")))
         return true;
     struct arena_mark mark = arena_mark(client_arena(tool->client));
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (has_lag) error = group_describe_any(tool->client, group->group, &described);
     if (has_lag && !error) error = measure_shown_group(tool, &described, topic, ages_left_us, &lag);
     int64_t members = has_lag && !error ? described.group->members_count : ROW_UNKNOWN;
@@ -327,7 +327,7 @@ bool group_show_one(struct tool *tool, const char *name, int64_t window_ms)
     struct group_lag lag;
     if (!group_look_up(tool, name, &described)) return false;
     struct progress *progress = progress_begin("measuring the lag");
-    int16_t error = measure_shown_group(tool, &described, NULL, &(int64_t){AGES_US}, &lag);
+    enum kafka_error error = measure_shown_group(tool, &described, NULL, &(int64_t){AGES_US}, &lag);
     progress_end(progress);
     if (error) return group_fail(tool, slice_str(name), error);
     begin_shown_group(tool, &described);

@@ -11,6 +11,6 @@ NODISCARD bool group_show_one(struct tool *tool, const char *name, int64_t windo
 /* Describes a group of any kind. One that is missing is reported, with a similar name. */
 NODISCARD bool group_look_up(struct tool *tool, const char *name, struct group_description *described);
 /* Reports a Kafka error about the group. Returns false. */
-bool group_fail(struct tool *tool, struct slice name, int16_t error);
+bool group_fail(struct tool *tool, struct slice name, enum kafka_error error);
 
 #endif

@@ -178,7 +178,7 @@ static bool run_group_delete(struct tool *tool)
     if (!confirm(&tool->command, tool->client, "delete %zu group(s) with their offsets: %s", groups.count, names_join(&groups, ", ")))
         return false;
     for (size_t i = 0; i < groups.count; i++) {
-        int16_t error = group_delete_described(tool->client, slice_str(groups.at[i]));
+        enum kafka_error error = group_delete_described(tool->client, slice_str(groups.at[i]));
         if (error) is_whole = group_fail(tool, slice_str(groups.at[i]), error);
         if (!error) tool_print(tool, "Deleted group %s.\n", groups.at[i]);
         if (!error) tool_put_result(tool, "group", groups.at[i], "deleted");
@@ -192,7 +192,7 @@ static bool choose_deleted_offsets(struct tool *tool, const struct describe_grou
     struct group_options scopes = {0};
     struct group_rows all = {.arena = tool->arena};
     if (!parse_topic_scopes(tool, tool->command.words + 1, tool->command.word_count - 1, &scopes)) return false;
-    int16_t error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(tool->client, group->group_id, &all);
+    enum kafka_error error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(tool->client, group->group_id, &all);
     if (error) return group_fail(tool, group->group_id, error);
     for (const struct group_scope *scope = scopes.topics; scope < scopes.topics + scopes.topic_count; scope++) {
         size_t count = chosen->count;
@@ -220,7 +220,7 @@ static bool run_group_delete_offsets(struct tool *tool)
     if (!group_look_up(tool, name, &described) || !choose_deleted_offsets(tool, described.group, &rows)) return false;
     if (!confirm(&tool->command, tool->client, "delete %zu offset(s) of group %s, in %s", rows.count, name, names_join(&topics, ", ")))
         return false;
-    int16_t error =
+    enum kafka_error error =
         (group_is_share(described.group) ? group_delete_share_offsets : group_delete_offsets)(tool->client, slice_str(name), &rows);
     if (error) return group_fail(tool, slice_str(name), error);
     listing_begin(&listing, tool, "topic,partition,result");

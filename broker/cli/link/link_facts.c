@@ -162,7 +162,7 @@ static enum topic_fate find_topic_fate(struct link_run *run, const struct verdic
     const struct metadata_response_topics *source = source_topic(&run->source.view, slice_str(topic->name));
     struct metadata_response_topics *described;
     if (source) return linked_has_source(topic->linked, source->topic_id) ? TOPIC_COPIED : TOPIC_REPLACED;
-    int16_t error =
+    enum kafka_error error =
         admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), slice_str(topic->name), &described);
     return error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ? TOPIC_DELETED : TOPIC_HIDDEN;
 }
@@ -368,7 +368,7 @@ static bool list_link_acls(struct link_run *run, struct link_cluster *cluster, s
     struct acl_scope scope = {.arena = run->arena, .link = &open};
     struct acl all = {ACL_ANY, ACL_ANY, ACL_ANY, .permission = ACL_ANY}, *found = NULL;
     size_t found_count = 0, known_count = 0;
-    int16_t error = admin_describe_acls(cluster->client, link_cluster_node(cluster, ANY_BROKER), &all, &found, &found_count);
+    enum kafka_error error = admin_describe_acls(cluster->client, link_cluster_node(cluster, ANY_BROKER), &all, &found, &found_count);
     if (error && error != KAFKA_SECURITY_DISABLED) {
         link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN, cluster->via ? "the source's ACLs" : "the ACLs here",
                                client_reason(cluster->client));

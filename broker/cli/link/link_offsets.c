@@ -28,7 +28,7 @@ static struct verdict_offset *open_group_offset(const struct offsets_reading *r,
 }
 
 /* Returns the error, unless it leaves only this group unknown. */
-static int16_t judge_group_error(const struct offsets_reading *r, struct verdict_group *group, int16_t error)
+static enum kafka_error judge_group_error(const struct offsets_reading *r, struct verdict_group *group, enum kafka_error error)
 {
     bool is_not_relayed = group->is_share && r->cluster->via && error == KAFKA_INVALID_REQUEST; /* by an older broker */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
@@ -47,7 +47,7 @@ static int16_t judge_group_error(const struct offsets_reading *r, struct verdict
     return KAFKA_NONE;
 }
 
-static int16_t take_fetched_offsets(const struct offsets_reading *r, const struct offset_fetch_response_groups *fetched)
+static enum kafka_error take_fetched_offsets(const struct offsets_reading *r, const struct offset_fetch_response_groups *fetched)
 {
     struct verdict_group *group = verdict_open_group(r->verdict, fetched->group_id);
     if (fetched->error_code) return judge_group_error(r, group, fetched->error_code);
@@ -68,10 +68,11 @@ static int16_t take_fetched_offsets(const struct offsets_reading *r, const struc
 }
 
 /* A share group's start offsets do not say who has set them. A failover takes them for copies, unless the group may have run here. */
-static int16_t read_share_group(const struct offsets_reading *r, struct verdict_group *group, int32_t coordinator)
+static enum kafka_error read_share_group(const struct offsets_reading *r, struct verdict_group *group, int32_t coordinator)
 {
     struct describe_share_group_offsets_response_groups *fetched;
-    int16_t error = admin_fetch_share_offsets(r->cluster->client, link_cluster_node(r->cluster, coordinator), group->name, &fetched);
+    enum kafka_error error =
+        admin_fetch_share_offsets(r->cluster->client, link_cluster_node(r->cluster, coordinator), group->name, &fetched);
     if (!fetched) return judge_group_error(r, group, error);
     CODEC_EACH (topic, fetched, topics)
         CODEC_EACH (found, topic, partitions) {
@@ -117,31 +118,31 @@ static struct verdict_group *take_group_listing(const struct offsets_reading *r,
 }
 
 /* A login that may not describe the offsets topic cannot tell whether a group moves meanwhile. */
-static int16_t list_every_group(const struct offsets_reading *r, struct group_listing **groups, size_t *count)
+static enum kafka_error list_every_group(const struct offsets_reading *r, struct group_listing **groups, size_t *count)
 {
     struct client *client = r->cluster->client;
     client_learn_brokers(client, r->cluster->view.metadata);
     (void)link_cluster_node(r->cluster, ANY_BROKER); /* which also chooses the broker that relays */
     if (!r->is_source) {
-        int16_t error = admin_agreed_groups(client, groups, count);
+        enum kafka_error error = admin_agreed_groups(client, groups, count);
         if (error != KAFKA_TOPIC_AUTHORIZATION_FAILED) return error;
     }
     *count = 0;
     CODEC_EACH (broker, r->cluster->view.metadata, brokers) {
-        int16_t error = group_list_of(client, broker->node_id, groups, count);
+        enum kafka_error error = group_list_of(client, broker->node_id, groups, count);
         if (error) return error;
     }
     return KAFKA_NONE;
 }
 
-static int16_t try_reading_offsets(const struct offsets_reading *r)
+static enum kafka_error try_reading_offsets(const struct offsets_reading *r)
 {
     struct group_listing *listings = NULL;
     struct slice names[FETCHED_GROUPS_MAX];
     size_t count = 0;
     int32_t waiting = 0;
     bool is_before_cut = !r->is_source && r->verdict->step > STEP_FAILOVER;
-    int16_t error = list_every_group(r, &listings, &count);
+    enum kafka_error error = list_every_group(r, &listings, &count);
     for (size_t i = 0; !error && i < count; i++) {
         const struct group_listing *listed = &listings[i];
         bool is_last_of_broker = i + 1 == count || listings[i + 1].coordinator != listed->coordinator;
@@ -165,7 +166,7 @@ static int16_t try_reading_offsets(const struct offsets_reading *r)
 static bool read_cluster_offsets(struct link_run *run, const struct offsets_reading *r)
 {
     int64_t began_us = client_now_us(run->client);
-    int16_t error = try_reading_offsets(r);
+    enum kafka_error error = try_reading_offsets(r);
     while (kafka_error_is_retriable(error) && client_may_try_again(run->client, began_us) && link_cluster_load(r->cluster))
         error = try_reading_offsets(r);
     return !error || link_run_fail(run, r->cluster->via ? "the other cluster's groups are unknown" : "the groups here are unknown");
@@ -179,7 +180,7 @@ static bool add_unchecked_coordinators(struct link_run *run, struct verdict *ver
     if (verdict->step > STEP_PROMOTION || !link_wants_any_group(verdict->link)) return true;
     const char *ids = source_unchecked_brokers(&run->source.view, run->arena);
     if (!*ids) return true;
-    int16_t error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
+    enum kafka_error error = admin_describe_topic(run->source.client, link_cluster_node(&run->source, ANY_BROKER), name, &offsets);
     if (!offsets) return link_run_fail(run, "the other cluster's groups are unknown");
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
         link_facts_add_unknown(verdict, DIFFERENCE_UNKNOWN_OFFSETS, ARENA_TEXT(run->arena, "groups of broker %s at the source", ids),
@@ -319,19 +320,21 @@ static int32_t find_relayed_coordinator(struct link_cluster *cluster, struct sli
 }
 
 /* One of the two requests is NULL. Without a broker in between, the client follows the coordinator by itself. */
-static int16_t commit_at_coordinator(struct link_cluster *cluster, const struct verdict_group *group,
-                                     const struct offset_commit_request *commit, const struct alter_share_group_offsets_request *shares)
+static enum kafka_error commit_at_coordinator(struct link_cluster *cluster, const struct verdict_group *group,
+                                              const struct offset_commit_request *commit,
+                                              const struct alter_share_group_offsets_request *shares)
 {
     struct client *client = cluster->client;
     int64_t began_us = client_now_us(client);
     for (int32_t broker = group->coordinator;; broker = find_relayed_coordinator(cluster, group->name, broker)) {
         int32_t node = cluster->via ? link_cluster_node(cluster, broker) : CLIENT_COORDINATOR;
-        int16_t error = (int16_t)(commit ? admin_send_commit(client, node, commit) : admin_send_share_commit(client, node, shares));
+        enum kafka_error error =
+            (int16_t)(commit ? admin_send_commit(client, node, commit) : admin_send_share_commit(client, node, shares));
         if (!cluster->via || !kafka_error_is_retriable(error) || !client_may_try_again(client, began_us)) return error;
     }
 }
 
-static void judge_group_commit(struct group_setter *setter, const struct verdict_group *group, int16_t error)
+static void judge_group_commit(struct group_setter *setter, const struct verdict_group *group, enum kafka_error error)
 {
     const struct client *client = setter->cluster->client;
     if (!error) return;
@@ -350,7 +353,7 @@ static void judge_group_commit(struct group_setter *setter, const struct verdict
 /* The source may allow larger metadata than this cluster. A group without its offsets would skip records. */
 static void commit_single_group(struct group_setter *setter, const struct verdict_group *group, struct offset_commit_request *request)
 {
-    int16_t error = commit_at_coordinator(setter->cluster, group, request, NULL);
+    enum kafka_error error = commit_at_coordinator(setter->cluster, group, request, NULL);
     if (error == KAFKA_OFFSET_METADATA_TOO_LARGE) {
         link_print(setter->run, "warning: group %.*s gets its offsets without their metadata, which exceeds offset.metadata.max.bytes",
                    SLICE_ARG(group->name));
@@ -400,7 +403,7 @@ static void delete_planned_offsets(const struct link_run *run, const struct verd
             if (group->readers[r]->offsets[i].needs_deletion) (void)group_rows_add(&rows, slice_str(group->readers[r]->key.topic->name), i);
     if (rows.count == 0) return;
     group_rows_sort(&rows);
-    int16_t error = (group->is_share ? group_delete_share_offsets : group_delete_offsets)(run->client, group->name, &rows);
+    enum kafka_error error = (group->is_share ? group_delete_share_offsets : group_delete_offsets)(run->client, group->name, &rows);
     for (size_t i = 0; !error && i < rows.count; i++) error = rows.at[i].error;
     if (error)
         link_print(run, "warning: group %.*s keeps offsets that it lacks at the source, because their deletion has failed: %s",

@@ -148,7 +148,7 @@ static void add_kept_settings(struct link_run *run, const struct describe_config
 static void keep_their_settings(struct link_run *run, const Skiff__LinkChange *change)
 {
     struct client *client = run->source.client;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (size_t at = 0; !error && run->view.link->n_settings > 0 && at < change->n_topics; at += KEPT_TOPICS_MAX) {
         struct slice names[KEPT_TOPICS_MAX];
         struct admin_configs_query query = {CONFIG_RESOURCE_TOPIC, names,
@@ -196,7 +196,7 @@ static bool read_acl_set(struct link_cluster *cluster, struct acl_set *set, stru
 {
     struct acl all = {ACL_ANY, ACL_ANY, ACL_ANY, .permission = ACL_ANY};
     size_t found_count = 0;
-    int16_t error = admin_describe_acls(cluster->client, link_cluster_node(cluster, ANY_BROKER), &all, acls, &found_count);
+    enum kafka_error error = admin_describe_acls(cluster->client, link_cluster_node(cluster, ANY_BROKER), &all, acls, &found_count);
     for (size_t i = 0; !error && i < found_count; i++) {
         if (acl_check(&(*acls)[i])) continue;
         acl_set_add(set, &(*acls)[i]);

@@ -16,14 +16,14 @@ struct folder {
 
 /* Both results live in the arena. */
 const char *folder_join(struct arena *arena, const char *folder, const char *name);
-NODISCARD enum err folder_list(struct env *env, struct arena *arena, const char *path, struct folder *folder);
+enum err folder_list(struct env *env, struct arena *arena, const char *path, struct folder *folder);
 bool folder_has(const char *folder, const char *name);
 /* With all that it has. A missing one is no error. */
-NODISCARD enum err folder_remove(struct env *env, const char *path);
+enum err folder_remove(struct env *env, const char *path);
 /* Makes all changes to the file system of `path` durable. */
-NODISCARD enum err folder_sync_all(const char *path);
+enum err folder_sync_all(const char *path);
 
-NODISCARD enum err file_map(const char *path, struct slice *bytes);
+enum err file_map(const char *path, struct slice *bytes);
 void file_unmap(struct slice bytes);
 
 #endif

@@ -67,7 +67,7 @@ int migration_run(const struct direction *direction, int argc, char **argv);
 /* Sets the state of the handover. */
 void migration_put_state(struct migration *migration, Skiff__Handover *own, const struct image *image);
 /* Writes dir->meta, with the cluster's id. */
-NODISCARD enum err migration_write_meta(struct migration *migration, struct migrated_dir *dir);
+enum err migration_write_meta(struct migration *migration, struct migrated_dir *dir);
 
 /* ---- node_survey.c ---- */
 
@@ -92,9 +92,9 @@ void start_check_config(struct migration *migration);
 /* ---- kafka_logs.c ---- */
 
 /* Refuses what Kafka may have in a partition and Skiff cannot serve. */
-NODISCARD enum err kafka_log_check(struct migration *migration, const struct surveyed_log *log);
+enum err kafka_log_check(struct migration *migration, const struct surveyed_log *log);
 /* A part of step 2: notes in each log how far Kafka has written and compacted it. */
-NODISCARD enum err kafka_logs_prepare(struct migration *migration);
+enum err kafka_logs_prepare(struct migration *migration);
 /* 0 for a file that belongs to no offset. */
 int64_t offset_in_file_name(const char *name);
 /* The name of the file which says that compaction has left gaps in the log, or NULL. */
@@ -102,7 +102,7 @@ const char *find_gaps_mark(const struct surveyed_log *log);
 
 /* ---- link_ending.c: for survey_each_log(), in an export's checks and in its step 2 ---- */
 
-NODISCARD enum err link_ending_check(struct migration *migration, const struct surveyed_log *log);
-NODISCARD enum err link_ending_remove(struct migration *migration, const struct surveyed_log *log);
+enum err link_ending_check(struct migration *migration, const struct surveyed_log *log);
+enum err link_ending_remove(struct migration *migration, const struct surveyed_log *log);
 
 #endif

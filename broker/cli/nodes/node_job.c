@@ -63,7 +63,7 @@ static enum round_end end_blocked(struct run *run, enum round_end end, const str
 /* ---- changes --------------------------------------------------------------------------------------------------------- */
 
 /* A later round sees the change, or sends it again. */
-static enum round_end end_with_answer(struct run *run, const char *what, int16_t error)
+static enum round_end end_with_answer(struct run *run, const char *what, enum kafka_error error)
 {
     run->has_written = true;
     if (client_failure(run->view.client)) return end_unanswered(run);
@@ -76,7 +76,7 @@ static enum round_end end_with_answer(struct run *run, const char *what, int16_t
 /* The list is never written as a whole, so that commands about different brokers can run at once. */
 static enum round_end change_drain_orders(struct run *run, enum config_operation operation, struct slice items)
 {
-    int16_t error =
+    enum kafka_error error =
         admin_alter_cluster_setting(run->view.client, run->view.source, config_table[CONFIG_DRAINED_BROKERS].name, operation, items);
     return end_with_answer(run, "the change of drained.brokers", error);
 }
@@ -239,7 +239,7 @@ static enum round_end advance_refill(struct run *run, const struct view_node *no
 static enum round_end check_all_replicas_visible(struct run *run, const struct view_node *node)
 {
     if (run->is_checked || run->job->action == NODE_UNDRAIN || (node && node->is_controller && !node->is_broker)) return ROUND_WORKING;
-    int16_t error = list_gaps_check_rights(run->view.client, run->view.source, ACL_TOPIC);
+    enum kafka_error error = list_gaps_check_rights(run->view.client, run->view.source, ACL_TOPIC);
     if (error != KAFKA_TOPIC_AUTHORIZATION_FAILED) return error ? end_unanswered(run) : ROUND_WORKING;
     return end_round(run, ROUND_FAILED, "cannot tell which replicas node %d has: %s", run->job->id, client_reason(run->view.client));
 }

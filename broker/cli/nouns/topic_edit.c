@@ -138,7 +138,7 @@ static bool run_topic_elect(struct tool *tool)
 
 static bool ask_emptied_offsets(struct tool *tool, struct group_rows *rows, int64_t timestamp)
 {
-    int16_t error = group_ask_offsets(tool->client, rows, timestamp);
+    enum kafka_error error = group_ask_offsets(tool->client, rows, timestamp);
     return !error || TOOL_FAIL_AS(tool, error, "the offsets are unknown, so nothing was deleted: %s", kafka_error_message(error));
 }
 

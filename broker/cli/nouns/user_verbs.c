@@ -88,7 +88,7 @@ static const struct describe_user_scram_credentials_response_results *look_up_us
     }
     const struct describe_user_scram_credentials_response *answer = config_users_read(tool, name);
     if (!answer) return NULL;
-    int16_t error = answer->results->error_code;
+    enum kafka_error error = answer->results->error_code;
     return error == KAFKA_RESOURCE_NOT_FOUND || tool_check(tool, error, answer->results->error_message) ? answer->results : NULL;
 }
 

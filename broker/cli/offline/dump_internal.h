@@ -42,7 +42,7 @@ void dump_file_close(struct dump_file *file);
 /* The bytes live until the next read. */
 NODISCARD bool dump_file_read(const struct dump *dump, struct dump_file *file, int64_t position, int64_t size, struct slice *bytes);
 /* ERR_AGAIN: no whole batch is left. Other errors have been printed. */
-NODISCARD enum err dump_file_batch(const struct dump *dump, struct dump_file *file, int64_t position, struct record_batch *batch);
+enum err dump_file_batch(const struct dump *dump, struct dump_file *file, int64_t position, struct record_batch *batch);
 
 /* dump_row.c. `mark` begins a row of text, `type` one of JSON. */
 void dump_begin_row(struct dump *dump, const char *type, const char *mark);

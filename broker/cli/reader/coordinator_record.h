@@ -21,8 +21,7 @@ struct coordinator_record {
 };
 
 /* ERR_NOT_FOUND: a type that Skiff's coordinators do not write. Call coordinator_record_deinit() also after an error. */
-NODISCARD enum err coordinator_record_init(struct coordinator_record *record, enum coordinator_topic topic, struct slice key,
-                                           struct slice value);
+enum err coordinator_record_init(struct coordinator_record *record, enum coordinator_topic topic, struct slice key, struct slice value);
 void coordinator_record_deinit(struct coordinator_record *record);
 /* Both add the member "data". `opens_members`: the subscriptions and assignments of consumers are objects, not base64. */
 void coordinator_record_put_key(const struct coordinator_record *record, struct json *json);

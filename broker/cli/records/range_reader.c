@@ -67,7 +67,7 @@ int64_t range_reader_offsets_left(const struct read_range *range) { return max_i
 
 /* ---- offsets ---- */
 
-static void skip_leaderless_range(struct range_reader *reader, struct read_range *range, int16_t error)
+static void skip_leaderless_range(struct range_reader *reader, struct read_range *range, enum kafka_error error)
 {
     cli_note(reader->console->command, "%s is not read, so its records are missing: %s", range_reader_name(reader, range),
              error ? kafka_error_message(error) : "it has no leader; skiff doctor says why");
@@ -90,7 +90,7 @@ static int64_t *ask_range_offsets(struct range_reader *reader, int64_t timestamp
         if (!range->is_skipped) (void)group_rows_add(&rows, slice_str(range->topic->name), range->partition);
     group_rows_sort(&rows);
     client_set_timeout(client, min_i64(reader->timeout_ms, LEADER_WAIT_MS));
-    int16_t error = group_find_leaders(client, &rows);
+    enum kafka_error error = group_find_leaders(client, &rows);
     if (error) {
         cli_note(reader->console->command, "the leaders of %s are not known: %s", topic_list_text(reader->list),
                  kafka_error_message(error));

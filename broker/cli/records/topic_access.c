@@ -22,7 +22,7 @@ bool topic_access_choose(struct topic_access *access, struct console *console, c
     struct metadata_response_topics *topic;
     access->topic = name;
     if (strlen(name) > TOPIC_NAME_MAX) return !cli_failed(console->command, "a topic's name has at most %d bytes", TOPIC_NAME_MAX);
-    int16_t error = admin_describe_topic(access->client, CLIENT_ANY_NODE, slice_str(access->topic), &topic);
+    enum kafka_error error = admin_describe_topic(access->client, CLIENT_ANY_NODE, slice_str(access->topic), &topic);
     if (!topic) return !cli_failed(console->command, "%s", client_reason(access->client));
     access->topic_id = topic->topic_id;
     access->partition_count = topic->partitions_count;

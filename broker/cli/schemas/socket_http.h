@@ -7,7 +7,6 @@
 #include "common/writer.h"
 
 /* Sends `request`, which is whole, and reads until the server closes. `body` must be empty. The timeout is for each wait. */
-NODISCARD enum err socket_http_exchange(int socket, struct slice request, int timeout_ms, size_t bytes_max, long *status,
-                                        struct writer *body);
+enum err socket_http_exchange(int socket, struct slice request, int timeout_ms, size_t bytes_max, long *status, struct writer *body);
 
 #endif

@@ -10,7 +10,7 @@
 static struct table_source *source_of(struct table_world *world) { return CONTAINER_OF(world, struct table_source, warehouse.world); }
 static struct client *client_of(const struct table_source *source) { return source->registry_options.client; }
 
-static bool fail_by_client(struct table_source *source, int16_t error, const char *subject)
+static bool fail_by_client(struct table_source *source, enum kafka_error error, const char *subject)
 {
     bool is_denied = error == KAFKA_TOPIC_AUTHORIZATION_FAILED || error == KAFKA_GROUP_AUTHORIZATION_FAILED;
     return world_fail(&source->warehouse.world, "%s: %s%s", subject, client_reason(client_of(source)),
@@ -25,7 +25,7 @@ static bool find_leaders(struct table_source *source, bool is_first, struct aren
 {
     struct client *client = client_of(source);
     struct metadata_response *metadata = NULL;
-    int16_t error = admin_metadata(client, CLIENT_ANY_NODE, &source->topic, 1, &metadata);
+    enum kafka_error error = admin_metadata(client, CLIENT_ANY_NODE, &source->topic, 1, &metadata);
     if (!error && metadata->topics_count != 1) error = client_judge(client, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, SLICE_NULL);
     if (!error) error = client_judge(client, metadata->topics->error_code, SLICE_NULL);
     if (error) return fail_by_client(source, error, "the topic");
@@ -52,7 +52,7 @@ static void list_leader_offsets(struct table_source *source, int32_t leader, int
                 .partition_index = p, .current_leader_epoch = source->leaders[p].epoch, .timestamp = which};
     }
     if (topic.partitions_count == 0) return;
-    int16_t error = admin_list_offsets(client, leader, &topic, 1, ADMIN_READ_COMMITTED, &response);
+    enum kafka_error error = admin_list_offsets(client, leader, &topic, 1, ADMIN_READ_COMMITTED, &response);
     if (error) fail_by_client(source, error, "the topic's offsets");
     for (int32_t i = 0; !error && response && response->topics_count == 1 && i < response->topics->partitions_count; i++) {
         const struct list_offsets_response_partitions *got = &response->topics->partitions[i];
@@ -89,7 +89,7 @@ static bool describe_source_topic(struct table_world *world, const char *topic, 
                                                     : (struct offset_range){range->start, max_i64(range->start, range->end)};
     source->ranges = out->partitions;
     struct metadata_response_topics *now = NULL;
-    int16_t error = admin_describe_topic(client, CLIENT_ANY_NODE, source->topic, &now);
+    enum kafka_error error = admin_describe_topic(client, CLIENT_ANY_NODE, source->topic, &now);
     if (error) return fail_by_client(source, error, "the topic");
     return uuid_equal(now->topic_id, source->topic_id) || world_fail(world, "the topic was created again meanwhile");
 }
@@ -100,7 +100,7 @@ static bool fetch_from_leader(struct table_source *source, int32_t leader, const
 {
     struct client *client = client_of(source);
     struct fetch_response_responses *response = NULL;
-    int16_t error = admin_fetch_several(client, leader, fetches, count, &response);
+    enum kafka_error error = admin_fetch_several(client, leader, fetches, count, &response);
     bool is_settled = !error || error == KAFKA_THROTTLING_QUOTA_EXCEEDED;
     if (error) fail_by_client(source, error, "fetching");
     for (int32_t i = 0; response && i < response->partitions_count; i++) {
@@ -245,7 +245,7 @@ bool table_source_read_report(struct table_source *source, const char *topic, st
     struct client *client = client_of(source);
     struct offset_fetch_response_groups *group = NULL;
     *out = (struct table_report){table_source_make_offsets(topic, 1, client_arena(client)), TABLE_STATUS_UNKNOWN, false, false};
-    int16_t error = admin_fetch_offsets(client, CLIENT_COORDINATOR, name_table_group(client, slice_str(topic)), &group);
+    enum kafka_error error = admin_fetch_offsets(client, CLIENT_COORDINATOR, name_table_group(client, slice_str(topic)), &group);
     if (error) return fail_by_client(source, error, "the table's group");
     for (int32_t i = 0; i < group->topics_count; i++) {
         const struct offset_fetch_response_groups_topics *own = &group->topics[i];
@@ -273,6 +273,6 @@ bool table_source_commit(struct table_source *source, struct offset_commit_reque
     request.group_id = name_table_group(client, offsets.name);
     request.topics = &offsets;
     request.topics_count = 1;
-    int16_t error = admin_send_commit(client, CLIENT_COORDINATOR, &request);
+    enum kafka_error error = admin_send_commit(client, CLIENT_COORDINATOR, &request);
     return !error || fail_by_client(source, error, "the table's group");
 }

@@ -20,7 +20,7 @@ bool table_tool_read_settings(struct tool *tool, const char *topic, struct table
     const struct table_tool *own = table_tool_of(tool);
     struct describe_configs_response_results *settings = NULL;
     *out = table_settings_make(topic);
-    int16_t error = admin_topic_configs(tool->client, CLIENT_ANY_NODE, slice_str(topic), &settings);
+    enum kafka_error error = admin_topic_configs(tool->client, CLIENT_ANY_NODE, slice_str(topic), &settings);
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
         return TOOL_FAIL(tool, "the settings of %s cannot be read: this login needs DescribeConfigs on the topic", topic);
     if (!tool_accept(tool, error)) return false;

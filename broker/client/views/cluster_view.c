@@ -84,7 +84,7 @@ static void add_view_voters(struct cluster_view *view, const struct describe_quo
 void view_load_quorum(struct cluster_view *view)
 {
     struct describe_quorum_response *response;
-    int16_t error = admin_describe_quorum(view->client, view->source, &response);
+    enum kafka_error error = admin_describe_quorum(view->client, view->source, &response);
     view->is_denied |= error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     if (error) return;
     const struct describe_quorum_response_partitions *log = response->topics->partitions;
@@ -240,7 +240,7 @@ static void add_view_logs(struct cluster_view *view, struct view_node *node, con
 static void load_view_sizes(struct cluster_view *view, struct view_node *node)
 {
     struct describe_log_dirs_response *response;
-    int16_t error = admin_describe_log_dirs(view->client, node->id, true, &response);
+    enum kafka_error error = admin_describe_log_dirs(view->client, node->id, true, &response);
     node->has_answered = response != NULL;
     view->is_denied |= error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     if (error || !response) return;

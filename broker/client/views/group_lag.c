@@ -28,13 +28,14 @@ static void keep_rows_of_topic(struct group_rows *rows, const char *topic)
     rows->count = kept;
 }
 
-int16_t group_lag_load(struct client *client, const struct describe_groups_response_groups *group, const char *topic, struct group_lag *lag)
+enum kafka_error group_lag_load(struct client *client, const struct describe_groups_response_groups *group, const char *topic,
+                                struct group_lag *lag)
 {
     struct group_rows *rows = &lag->rows;
     *lag = (struct group_lag){
         .rows = {.arena = client_arena(client)}, .records = ROW_UNKNOWN, .oldest_ms = ROW_UNKNOWN, .has_members = group->members_count > 0};
     if (group_is_share(group)) lag->share_group = group->group_id;
-    int16_t error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(client, group->group_id, rows);
+    enum kafka_error error = (group_is_share(group) ? group_fetch_share_offsets : group_fetch_offsets)(client, group->group_id, rows);
     if (error) return error;
     group_add_assigned(client, group, rows);
     if (topic) keep_rows_of_topic(rows, topic);
@@ -106,7 +107,7 @@ static void heed_share_isolation(struct client *client, struct slice group, stru
     struct slice level;
     struct group_row all = *row;
     if (row->lag_ms == ROW_UNKNOWN || row->next_record == max_i64(row->committed, row->start)) return;
-    int16_t error = admin_read_setting(client, row->leader, CONFIG_RESOURCE_GROUP, group, "share.isolation.level", &level);
+    enum kafka_error error = admin_read_setting(client, row->leader, CONFIG_RESOURCE_GROUP, group, "share.isolation.level", &level);
     if (slice_equal_str(level, "read_committed")) return;
     all.reads_uncommitted = true;
     all.lag_ms = all.next_record = ROW_UNKNOWN;

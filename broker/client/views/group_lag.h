@@ -37,8 +37,8 @@ struct group_lag {
     int64_t waited_ms; /* the longest that a record is known to have waited */
 };
 /* `topic` NULL: all. Returns a Kafka error. */
-int16_t group_lag_load(struct client *client, const struct describe_groups_response_groups *group, const char *topic,
-                       struct group_lag *lag);
+enum kafka_error group_lag_load(struct client *client, const struct describe_groups_response_groups *group, const char *topic,
+                                struct group_lag *lag);
 /* Where the group is in the row's log, and how many offsets follow. ROW_UNKNOWN if the leader has not responded. */
 int64_t group_position_of_row(const struct group_row *row);
 int64_t group_lag_of_row(const struct group_row *row);

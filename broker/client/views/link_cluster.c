@@ -37,7 +37,7 @@ const Skiff__LinkAnswer *link_cluster_query(struct link_cluster *cluster, int32_
 
 enum kafka_error link_cluster_change(struct link_cluster *cluster, const Skiff__LinkChange *change)
 {
-    int16_t error = admin_change_link(cluster->client, link_cluster_node(cluster, ANY_BROKER), change);
+    enum kafka_error error = admin_change_link(cluster->client, link_cluster_node(cluster, ANY_BROKER), change);
     return client_failure(cluster->client) ? KAFKA_NETWORK_EXCEPTION : (enum kafka_error)error;
 }
 
@@ -68,7 +68,7 @@ static bool load_view_from(struct link_cluster *cluster, const char *address)
     int32_t node = link_cluster_node(cluster, ANY_BROKER);
     cluster->address = last_address;
     if (!cluster->via) client_set_timeout(cluster->client, BRIEF_REQUEST_MS);
-    int16_t error = admin_api_versions(cluster->client, node, &versions);
+    enum kafka_error error = admin_api_versions(cluster->client, node, &versions);
     client_set_timeout(cluster->client, LINK_REQUEST_MS);
     if (error) return false;
     if (source_version(versions, API_METADATA, 0) < 0) {
@@ -123,7 +123,7 @@ void link_cluster_deinit(struct link_cluster *cluster) { source_view_deinit(&clu
 /* ---- logs ---- */
 
 /* A command plans with the leader epochs of one view, so it cannot simply go on with the new leader. */
-static const char *advise_on_leader(int16_t error)
+static const char *advise_on_leader(enum kafka_error error)
 {
     bool has_changed = error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_UNKNOWN_LEADER_EPOCH ||
                        error == KAFKA_OFFSET_NOT_AVAILABLE;
@@ -132,7 +132,7 @@ static const char *advise_on_leader(int16_t error)
                                                : "";
 }
 
-static bool complain_of_partition(const struct link_cluster *cluster, struct slice topic, int32_t partition, int16_t error)
+static bool complain_of_partition(const struct link_cluster *cluster, struct slice topic, int32_t partition, enum kafka_error error)
 {
     client_complain(cluster->client, "%.*s-%d %s: %s%s", SLICE_ARG(topic), partition, cluster->via ? "at the source" : "here",
                     kafka_error_name(error), advise_on_leader(error));
@@ -220,7 +220,7 @@ const struct fetch_response_partitions *link_cluster_fetch(struct link_cluster *
                                 .is_read_committed = is_read_committed,
                                 .is_replica = !cluster->via || cluster->link->is_skiff};
     struct fetch_response_partitions *fetched;
-    int16_t error = admin_fetch(cluster->client, link_cluster_node(cluster, known->leader_id), fetch, &fetched);
+    enum kafka_error error = admin_fetch(cluster->client, link_cluster_node(cluster, known->leader_id), fetch, &fetched);
     if (!error) return fetched;
     if (client_failure(cluster->client))
         (void)complain_of_silence(cluster);

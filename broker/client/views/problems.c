@@ -160,7 +160,7 @@ static void check_group(struct findings *findings, struct slice name, struct gro
         survey->checked++;
         return;
     }
-    int16_t error = (survey->is_cluster_failing ? group_describe : group_describe_any)(client, name, &described);
+    enum kafka_error error = (survey->is_cluster_failing ? group_describe : group_describe_any)(client, name, &described);
     const char *text = error || survey->is_cluster_failing ? NULL : diagnose_rebalances(client, described.group, NULL);
     if (text) findings_add(findings, PROBLEM_REBALANCES, FINDING_NO_NODE, "group %.*s %s", shown_length(name), name.p, text)->group = name;
     if (text) mark = arena_mark(client_arena(client));

@@ -337,7 +337,7 @@ static void survey_table(struct loss_survey *survey)
     bool is_changed = false, has_had_mode = false;
     for (size_t i = 0; i < ARRAY_COUNT(KEYS); i++) is_changed |= find_changed(survey, &topic_config_table[KEYS[i]]) != NULL;
     if (!is_changed) return;
-    int16_t error = admin_topic_configs(survey->client, CLIENT_ANY_NODE, topic, &described);
+    enum kafka_error error = admin_topic_configs(survey->client, CLIENT_ANY_NODE, topic, &described);
     if (error && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) add_record_loss(survey, topic, LOSS_UNKNOWN, LOSS_UNCHECKED);
     if (error) return;
     for (const enum topic_config *key = KEYS; key < KEYS + ARRAY_COUNT(KEYS); key++) {

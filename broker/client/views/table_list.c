@@ -27,7 +27,7 @@ bool table_list_has_warehouse(struct client *client)
 }
 
 /* A topic whose settings may not be read counts as having none. */
-static int16_t read_table_modes(struct client *client, struct listed_table *all, int32_t count, struct map *by_name)
+static enum kafka_error read_table_modes(struct client *client, struct listed_table *all, int32_t count, struct map *by_name)
 {
     struct slice *names = arena_calloc(client_arena(client), (size_t)count, sizeof *names);
     for (int32_t i = 0; i < count; i++) names[i] = all[i].topic;
@@ -35,7 +35,7 @@ static int16_t read_table_modes(struct client *client, struct listed_table *all,
         struct admin_configs_query query = {CONFIG_RESOURCE_TOPIC, names + first, min_i32(count - first, TOPICS_PER_REQUEST),
                                             "iceberg.mode", false};
         struct describe_configs_response *response = NULL;
-        int16_t error = admin_describe_configs(client, CLIENT_ANY_NODE, query, &response);
+        enum kafka_error error = admin_describe_configs(client, CLIENT_ANY_NODE, query, &response);
         if (!response) return error;
         for (const struct describe_configs_response_results *result = response->results; result < response->results + query.count;
              result++) {
@@ -110,13 +110,13 @@ static void judge_table(struct arena *arena, struct listed_table *table, int64_t
     if (table_status_has_recent_gap(status, now_ms)) table->gap = table_status_explain_gap(status, arena);
 }
 
-static int16_t read_table_report(struct client *client, const struct metadata_response_topics *topic, bool is_thorough,
-                                 struct listed_table *table)
+static enum kafka_error read_table_report(struct client *client, const struct metadata_response_topics *topic, bool is_thorough,
+                                          struct listed_table *table)
 {
     struct arena *arena = client_arena(client);
     struct offset_fetch_response_groups *group = NULL;
     int64_t *offsets = arena_calloc(arena, (size_t)topic->partitions_count, sizeof *offsets);
-    int16_t error =
+    enum kafka_error error =
         admin_fetch_offsets(client, CLIENT_COORDINATOR, arena_printf(arena, TABLE_GROUP_PREFIX "%.*s", SLICE_ARG(topic->name)), &group);
     table->lag = -1;
     table->is_denied = error == KAFKA_GROUP_AUTHORIZATION_FAILED;
@@ -137,11 +137,11 @@ static int16_t read_table_report(struct client *client, const struct metadata_re
     return KAFKA_NONE;
 }
 
-int16_t table_list_load(struct client *client, struct slice topic, bool is_thorough, struct listed_table **tables, size_t *count)
+enum kafka_error table_list_load(struct client *client, struct slice topic, bool is_thorough, struct listed_table **tables, size_t *count)
 {
     struct metadata_response *metadata = NULL;
     struct map by_name;
-    int16_t error = admin_metadata(client, CLIENT_ANY_NODE, topic.p ? &topic : NULL, topic.p ? 1 : ADMIN_ALL, &metadata);
+    enum kafka_error error = admin_metadata(client, CLIENT_ANY_NODE, topic.p ? &topic : NULL, topic.p ? 1 : ADMIN_ALL, &metadata);
     *count = 0;
     if (!error && topic.p && metadata->topics_count == 1) error = client_judge(client, metadata->topics->error_code, SLICE_NULL);
     if (error) return error;

@@ -20,6 +20,6 @@ struct listed_table {
 /* Whether a broker says that it has a warehouse or a catalog. This spares a cluster without tables the other requests. */
 bool table_list_has_warehouse(struct client *client);
 /* By the topic's name. `topic` is null for all. Without `is_thorough` it has only those with iceberg.mode, and no lag. */
-int16_t table_list_load(struct client *client, struct slice topic, bool is_thorough, struct listed_table **tables, size_t *count);
+enum kafka_error table_list_load(struct client *client, struct slice topic, bool is_thorough, struct listed_table **tables, size_t *count);
 
 #endif

@@ -44,7 +44,7 @@ enum kafka_error group_coordinator_guard(const struct group_coordinator *coordin
 /* replica_manager_write_marker() for any partition. A marker for __consumer_offsets also ends the transaction's offsets, so no marker may
  * bypass this function. Returns NONE if done() will come. Otherwise nothing was written: NOT_LEADER_OR_FOLLOWER while that partition has
  * no coordinator here that serves. done() may also come from inside group_coordinator_apply() and group_coordinator_stop(). */
-NODISCARD enum kafka_error group_coordinator_write_marker(struct group_coordinator *coordinator, struct replica_marker *marker);
+enum kafka_error group_coordinator_write_marker(struct group_coordinator *coordinator, struct replica_marker *marker);
 /* The shard that has the group, or NULL if this broker must not answer for it; then *error says why. */
 const struct group_shard *group_coordinator_shard(const struct group_coordinator *coordinator, struct slice group_id,
                                                   enum kafka_error *error);

@@ -127,7 +127,7 @@ static void unload_after_failure(struct queue *queue, enum kafka_error error)
         log_line_limited(
             env_logger(queues->env), &queues->state_log, env_now_us(queues->env), "states of share groups", "queues",
             "share group %.*s cannot read or save its state of %s-%d: %s", SLICE_ARG(queue->key.group), topic->name, queue->key.partition,
-            error == KAFKA_INVALID_REQUEST ? "it has none, since no member has subscribed to the topic" : kafka_error_name((int16_t)error));
+            error == KAFKA_INVALID_REQUEST ? "it has none, since no member has subscribed to the topic" : kafka_error_name(error));
     queue->pause_until_us = env_now_us(queues->env) + RELOAD_PAUSE_US;
     queue_unload(queue, is_fenced ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_COORDINATOR_NOT_AVAILABLE);
 }

@@ -107,7 +107,7 @@ static void on_letters_produced(struct peer_call *call, const void *message, int
     struct queue_letters *letters = &queue->letters;
     const struct produce_response *response = message;
     bool has_answer = response && response->responses_count == 1 && response->responses->partition_responses_count == 1;
-    int16_t error = (int16_t)(has_answer ? response->responses->partition_responses->error_code : KAFKA_REQUEST_TIMED_OUT);
+    enum kafka_error error = has_answer ? response->responses->partition_responses->error_code : KAFKA_REQUEST_TIMED_OUT;
     bool is_too_large = error == KAFKA_MESSAGE_TOO_LARGE || error == KAFKA_RECORD_LIST_TOO_LARGE;
     queue_wake(queue);
     if (!error || MUTANT("share_letter_not_awaited")) {

@@ -161,7 +161,7 @@ void state_wire_each(int16_t api_key, const void *message, void (*take)(void *co
             for (int32_t p = 0; p < in->topics[t].partitions_count; p++, part++) {                                                         \
                 const struct state_request *request = next(context);                                                                       \
                 part->partition = request->key.partition;                                                                                  \
-                part->error_code = (int16_t)request->error;                                                                                \
+                part->error_code = request->error;                                                                                         \
                 if (request->error) part->error_message = slice_str(kafka_error_message(part->error_code));                                \
                 statement;                                                                                                                 \
             }                                                                                                                              \

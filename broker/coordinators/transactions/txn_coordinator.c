@@ -141,7 +141,7 @@ static void on_txn_appended(struct office *office, uint64_t token, enum kafka_er
     if (error && error != KAFKA_NOT_LEADER_OR_FOLLOWER)
         log_line_limited(env_logger(office->shell->env), &txn_coordinator_of(office)->refusal_log, now_us, "refused transactions",
                          "transactions", TRANSACTIONS_TOPIC "-%d takes no records (%s): its transactions wait", office->partition,
-                         kafka_error_name((int16_t)error));
+                         kafka_error_name(error));
     step_txn_office(office, (struct txn_event){.type = TXN_EVENT_APPENDED, .appended = {token, error == KAFKA_NONE}}, now_us);
 }
 

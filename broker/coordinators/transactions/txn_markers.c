@@ -76,7 +76,7 @@ static void warn_of_marker(struct txn_markers *m, const struct marker_part *part
     part->job->warn_us = INT64_MAX;
     log_line_limited(env_logger(env), &m->warnings, env_now_us(env), "markers that were not written", "transactions",
                      "%.*s-%d does not take the marker of producer %lld (%s): %s; transactional id %.*s", SLICE_ARG(part->to->topic),
-                     part->to->partition, (long long)part->job->entry->value.producer.id, kafka_error_name((int16_t)error), consequence,
+                     part->to->partition, (long long)part->job->entry->value.producer.id, kafka_error_name(error), consequence,
                      SLICE_ARG(part->job->entry->id));
 }
 

@@ -6,6 +6,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -79,8 +80,7 @@ bool decimal_to_integer(const struct decimal *number, unsigned bits, bool is_sig
     if (number->exponent < 0 || count > UINT64_DIGITS_MAX || (number->is_negative && !is_signed)) return false;
     uint64_t magnitude = 0;
     for (size_t i = 0; i < (size_t)count; i++) {
-        if (__builtin_mul_overflow(magnitude, 10u, &magnitude) || __builtin_add_overflow(magnitude, decimal_digit(number, i), &magnitude))
-            return false;
+        if (ckd_mul(&magnitude, magnitude, 10u) || ckd_add(&magnitude, magnitude, decimal_digit(number, i))) return false;
     }
     *integer = number->is_negative ? 0 - magnitude : magnitude;
     return magnitude <= (UINT64_MAX >> (64 - bits + is_signed)) + number->is_negative;

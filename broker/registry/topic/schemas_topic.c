@@ -69,7 +69,7 @@ PRINTF_LIKE(2, 3) static void note_topic_trouble(struct schemas_topic *topic, co
     va_end(arguments);
 }
 
-static void note_broker_error(struct schemas_topic *topic, int16_t error, struct slice message)
+static void note_broker_error(struct schemas_topic *topic, enum kafka_error error, struct slice message)
 {
     if (error == KAFKA_TOPIC_AUTHORIZATION_FAILED) message = SLICE_LITERAL("Add the principal of this node to super.users.");
     note_topic_trouble(topic, "%s: %.*s", kafka_error_name(error), SLICE_ARG(message.n ? message : slice_str(kafka_error_message(error))));
@@ -189,7 +189,7 @@ static void on_change_produced(struct schemas_topic *topic, const void *message)
     const struct produce_response *response = message;
     if (response && response->responses_count == 1 && response->responses->partition_responses_count == 1) {
         const struct produce_response_partition_responses *answer = response->responses->partition_responses;
-        int16_t error = answer->error_code;
+        enum kafka_error error = answer->error_code;
         if (error) note_broker_error(topic, error, answer->error_message);
         topic->is_batch_stored |= !error;
         if (error && error != KAFKA_OFFSET_OUT_OF_RANGE && !kafka_error_is_retriable(error) && !topic->is_batch_stored) {

@@ -48,9 +48,9 @@ void compaction_end_pass(struct compaction *compaction);
 struct compaction_result compaction_result(const struct compaction *compaction);
 
 /* These two fail if the records of the batch cannot be read; the cleaning must then end. The caller has checked the CRC. */
-NODISCARD enum err compaction_learn(struct compaction *compaction, const struct record_batch *batch, bool *wants_more);
+enum err compaction_learn(struct compaction *compaction, const struct record_batch *batch, bool *wants_more);
 /* Appends to `out` the batch, a smaller one with the same base and last offset, or nothing. `is_last`: the batch ends a new segment, so at
  * least its header stays. */
-NODISCARD enum err compaction_filter(struct compaction *compaction, const struct record_batch *batch, bool is_last, struct writer *out);
+enum err compaction_filter(struct compaction *compaction, const struct record_batch *batch, bool is_last, struct writer *out);
 
 #endif

@@ -109,14 +109,14 @@ struct disks_options {
 /* Touches no disk before disks_recover(). */
 struct disks *disks_create(struct env *env, const struct disks_options *options);
 /* Opens the directories and recovers the logs in them, waiting for the disk. On an error `reason` says what, where and what to do. */
-NODISCARD enum err disks_recover(struct disks *disks, char *reason, size_t reason_size);
+enum err disks_recover(struct disks *disks, char *reason, size_t reason_size);
 /* Starts the commits that were asked for in this turn, and the checkpoints that somebody waits for. */
 void disks_run_turn_end(struct disks *disks);
 /* Ends the timers: no more periodic checkpoints and looks at free space. */
 void disks_stop(struct disks *disks);
 /* After disks_stop(): closes what can be closed. ERR_AGAIN: a disk still works for one of the logs; ask again. Another error: some log
  * cannot be closed, and the next start recovers. */
-NODISCARD enum err disks_close(struct disks *disks);
+enum err disks_close(struct disks *disks);
 /* The truncations and deletions that have not ended. */
 size_t disks_count_operations(const struct disks *disks);
 /* After disks_close(): writes checkpoints and the mark of a clean shutdown, waiting for the disk. */
@@ -297,7 +297,7 @@ struct log_dir *disks_find_dir(const struct disks *disks, struct slice path);
 /* The log TOPIC-PARTITION is made in this directory, or moves there, when it is attached. */
 void log_dir_wish(struct log_dir *dir, struct slice name);
 /* Begins to move the log, in place of an earlier move. Its own directory only cancels. Errors: a directory is offline, or lacks space. */
-NODISCARD enum err disk_log_move(struct disk_log *log, struct log_dir *target);
+enum err disk_log_move(struct disk_log *log, struct log_dir *target);
 /* See on_stranded(). */
 bool disk_log_is_stranded(const struct disk_log *log);
 /* The copy that a move makes. */

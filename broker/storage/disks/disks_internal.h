@@ -279,22 +279,21 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
 /* False: the path is too long. */
 NODISCARD bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX]);
 /* ERR_NOT_FOUND: the directory belongs to no node yet. */
-NODISCARD enum err log_dir_read_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason,
-                                     size_t reason_size);
+enum err log_dir_read_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason, size_t reason_size);
 /* The mark of a clean shutdown has the skiff.version that the cluster had then; 0: it does not say. */
-NODISCARD enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version);
-NODISCARD enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version);
+enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version);
+enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version);
 /* Creates, locks and reads the directory, and waits for the disk. A new directory gets its id here. On an error `reason` says what is wrong
  * and what to do. Removes the mark of a clean shutdown, and remembers it in was_clean. */
-NODISCARD enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);
+enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);
 void log_dir_destroy(struct log_dir *dir);
 /* To be called when opening or recovering the directory has failed. ERR_OK: it is offline, and the start goes on with the others. */
-NODISCARD enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const char *reason);
+enum err log_dir_leave_unread(struct log_dir *dir, enum err err, const char *reason);
 /* From partition.metadata in its entry `name`, waiting for the disk. Zero: unknown. */
 struct uuid log_dir_read_topic_id(const struct log_dir *dir, const char *name);
-NODISCARD enum err log_dir_write_meta_wait(struct log_dir *dir);
+enum err log_dir_write_meta_wait(struct log_dir *dir);
 /* To be called before the traces of damage are removed. Takes the broker epoch off the disk until this broker has registered. */
-NODISCARD enum err log_dir_note_damage(struct log_dir *dir);
+enum err log_dir_note_damage(struct log_dir *dir);
 
 /* ---- disk_history.c ---- */
 
@@ -360,12 +359,12 @@ void log_dir_write_back_wait(struct log_dir *dir);
 /* Of the journal that meta.properties names. */
 struct journal_identity log_dir_journal_identity(const struct log_dir *dir);
 /* Before the logs are recovered. The caller has zeroed both structs, and deinits them in any case. */
-NODISCARD enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, struct journal_contents *contents, char *reason,
-                                        size_t reason_size);
+enum err log_dir_read_journal(struct log_dir *dir, struct journal_copy *copy, struct journal_contents *contents, char *reason,
+                              size_t reason_size);
 /* After the logs are recovered. */
-NODISCARD enum err log_dir_begin_journal(struct log_dir *dir, char *reason, size_t reason_size);
+enum err log_dir_begin_journal(struct log_dir *dir, char *reason, size_t reason_size);
 /* Notes in meta.properties that the segment files lack nothing, waiting for the disk. */
-NODISCARD enum err log_dir_retire_journal(struct log_dir *dir);
+enum err log_dir_retire_journal(struct log_dir *dir);
 
 /* ---- disk_open.c ---- */
 
@@ -391,7 +390,7 @@ void disks_open_logs(struct disks *disks, struct dir_openings *dirs, size_t dir_
 /* To be called with each checkpoint. */
 void log_dir_save_logs(struct log_dir *dir, struct used_logs used, struct file_replace_group *group);
 /* Calls plog_close_together() for all logs of the directory. ERR_AGAIN: one may not close yet. */
-NODISCARD enum err log_dir_close_logs(struct log_dir *dir);
+enum err log_dir_close_logs(struct log_dir *dir);
 
 /* ---- disk_repair.c ---- */
 
@@ -410,7 +409,7 @@ bool log_dir_has_stale_claims(const struct log_dir *dir);
 bool log_dir_await_checkpoints(struct log_dir *dir, uint64_t dropped);
 /* ERR_OK: the inventory on the disk is no older than the ticket. ERR_AGAIN: it is being written. Or ERR_NO_SPACE. */
 uint64_t log_dir_inventory_ticket(const struct log_dir *dir);
-NODISCARD enum err log_dir_await_inventory(struct log_dir *dir, uint64_t ticket);
+enum err log_dir_await_inventory(struct log_dir *dir, uint64_t ticket);
 /* Causes on_start_durable(), which does not come for a frozen log. */
 void disk_log_confirm_start(struct disk_log *log);
 /* To be called when a log's first records are durable. Until the inventory says so, the loss of its directory would not be noticed. */
@@ -423,8 +422,8 @@ NODISCARD bool log_dir_write_checkpoints_wait(struct log_dir *dir);
 /* ---- disk_inventory.c ---- */
 
 /* The first before the logs are recovered, the second when those of all directories are. */
-NODISCARD enum err log_dir_read_inventory(struct log_dir *dir);
-NODISCARD enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size);
+enum err log_dir_read_inventory(struct log_dir *dir);
+enum err disks_check_inventories(struct disks *disks, char *reason, size_t reason_size);
 /* Changes when the inventory must be written. Costs less than its text. */
 uint64_t log_dir_inventory_stamp(const struct log_dir *dir);
 void log_dir_write_inventory(const struct log_dir *dir, struct writer *w);
@@ -447,7 +446,7 @@ struct log_dir *disks_choose_dir(const struct disks *disks, const char *topic, i
 void disk_log_follow_wish(struct disk_log *log);
 void disks_forget_wishes(struct disks *disks);
 /* When the directories are open, before their logs are recovered. */
-NODISCARD enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_size);
+enum err disks_recover_moves(struct disks *disks, char *reason, size_t reason_size);
 /* After that, when recovery has ended or failed. */
 void disks_settle_originals(struct disks *disks, bool is_recovered);
 /* Until that call: whether this start has finished a move of the log out of `source`. */
@@ -456,8 +455,8 @@ bool log_dir_has_original_of(const struct log_dir *source, struct topic_id_parti
 /* ---- disk_recover.c ---- */
 
 /* `dir` has a second copy of the log `kept`, which is not open. */
-NODISCARD enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
-                                        int32_t partition);
+enum err disks_set_twin_aside(struct disks *disks, const struct disk_log *kept, const struct log_dir *dir, const char *name,
+                              int32_t partition);
 
 /* ---- disk_kept.c, disk_kept_start.c ---- */
 
@@ -470,7 +469,7 @@ void disk_log_end_keeping(struct disk_log *log);
 void disk_log_note_moved(struct disk_log *log, struct log_dir *source);
 void disks_on_rename_timer(struct env_timer *timer, int64_t now_us);
 /* When the logs of all directories are recovered: one may be there under its hidden name and under its old one. */
-NODISCARD enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t reason_size);
+enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t reason_size);
 
 /* ---- disk_move.c ---- */
 
@@ -495,7 +494,7 @@ void disks_measure_moves(const struct disks *disks, struct metrics *metrics);
 /* Both return their last argument: the path of an entry, and NAME.UNIQUE-ENDING. */
 const char *log_dir_entry(const struct log_dir *dir, const char *name, char path[static PATH_BYTES_MAX]);
 const char *log_dir_unique_name(const struct log_dir *dir, const char *name, const char *ending, char unique[static ENTRY_NAME_SIZE]);
-NODISCARD enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to);
+enum err log_dir_rename(const struct log_dir *dir, const char *from, const char *to);
 /* Renames a directory that no log uses to -delete, and removes it in the background. */
 void log_dir_discard(struct log_dir *dir, const char *name, struct removal_permit permit);
 void disks_on_discard_timer(struct env_timer *timer, int64_t now_us);
@@ -504,12 +503,12 @@ void disks_forget_discarded(struct disks *disks);
 /* ---- disk_aside.c ---- */
 
 /* For a log that is not open, and may be the last copy of its records. Without space for its note, it is only renamed. */
-NODISCARD enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why);
+enum err disks_set_log_aside(struct disks *disks, const struct log_dir *dir, const char *name, const char *why);
 /* For entries of the journal that recovery could not write to their log. */
-NODISCARD enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, const struct journal_entry *entries, size_t count);
-NODISCARD enum err log_dir_set_journal_aside(struct log_dir *dir, const struct journal_contents *journal);
+enum err log_dir_set_entries_aside(struct log_dir *dir, const char *log_name, const struct journal_entry *entries, size_t count);
+enum err log_dir_set_journal_aside(struct log_dir *dir, const struct journal_contents *journal);
 /* For those whose log is gone. To be called when the directory's logs are open, before its journal begins again. */
-NODISCARD enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal);
+enum err log_dir_set_orphaned_entries_aside(struct log_dir *dir, const struct journal_contents *journal);
 void disks_forget_asides(struct disks *disks);
 
 /* ---- disk_epoch.c ---- */

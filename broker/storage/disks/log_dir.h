@@ -22,7 +22,7 @@
 
 /* Checks, before anything is started, that the directory belongs to this node. If not, returns an error with its reason. Everything else
  * that may be wrong is found when the directories are opened. */
-NODISCARD enum err log_dir_check(struct env *env, const char *path, int32_t node_id, char *reason, size_t reason_size);
+enum err log_dir_check(struct env *env, const char *path, int32_t node_id, char *reason, size_t reason_size);
 /* A node starts without a directory that has such an error, if it has served from another one before. */
 bool log_dir_is_disk_error(enum err err);
 bool log_dir_has_served(struct env *env, const char *path, int32_t node_id);

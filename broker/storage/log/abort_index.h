@@ -58,10 +58,10 @@ void segment_free_aborts(struct segment *segment);
 /* ---- files ---- */
 
 /* Afterwards the index is doubted, or complete up to `end` at least. `want` is as in segment_read_file(). */
-NODISCARD enum err segment_load_aborts(struct segment *segment, int64_t end, struct plog_want *want);
+enum err segment_load_aborts(struct segment *segment, int64_t end, struct plog_want *want);
 /* Makes the files say what the memory does, a doubt included. The caller commits `set`. */
-NODISCARD enum err segment_write_aborts(struct segment *segment, struct file_set *set);
+enum err segment_write_aborts(struct segment *segment, struct file_set *set);
 /* The same under the names for the new segment of a cleaning. */
-NODISCARD enum err segment_write_cleaned_aborts(struct segment *segment, struct file_set *set);
+enum err segment_write_cleaned_aborts(struct segment *segment, struct file_set *set);
 
 #endif

@@ -72,16 +72,15 @@ NODISCARD bool partition_metadata_parse(struct slice text, struct uuid *topic_id
 /* ---- reading and replacing files ----------------------------------------------------------------------------------- */
 
 /* Reads the whole file, waiting for the disk. *out is the caller's reference. ERR_CORRUPT: the file is larger than `bytes_max`. */
-NODISCARD enum err file_read_wait(struct env *env, const char *directory, const char *name, size_t bytes_max, struct buf **out);
+enum err file_read_wait(struct env *env, const char *directory, const char *name, size_t bytes_max, struct buf **out);
 /* Replaces directory/name durably. Waits for the disk, so only for start and stop. */
-NODISCARD enum err file_replace_wait(struct env *env, const char *directory, const char *name, struct slice bytes);
+enum err file_replace_wait(struct env *env, const char *directory, const char *name, struct slice bytes);
 /* The same in steps, for many files at once. The caller commits *file, which is its reference, before the second call, and the directory
  * after it. */
-NODISCARD enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes,
-                                        struct env_file **file);
-NODISCARD enum err file_replace_finish(struct env *env, const char *directory, const char *name);
+enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes, struct env_file **file);
+enum err file_replace_finish(struct env *env, const char *directory, const char *name);
 /* Removes directory/name durably, waiting for the disk. A missing file is no error. */
-NODISCARD enum err file_remove_wait(struct env *env, const char *directory, const char *name);
+enum err file_remove_wait(struct env *env, const char *directory, const char *name);
 
 /* A file_replace_wait() in the background. The struct belongs to the caller and must live until done(). Each file may have only one at a
  * time. */
@@ -97,8 +96,7 @@ struct file_replace {
     bool is_cancelled;    /* set by the caller when the directory is being deleted: the new file is then not renamed */
 };
 /* If this returns an error, done() does not come. */
-NODISCARD enum err file_replace_start(struct file_replace *replace, struct env *env, const char *directory, const char *name,
-                                      struct slice bytes);
+enum err file_replace_start(struct file_replace *replace, struct env *env, const char *directory, const char *name, struct slice bytes);
 /* Frees the memory of one that is under way and will never complete (see plog_abandon()). */
 void file_replace_abandon(struct file_replace *replace);
 

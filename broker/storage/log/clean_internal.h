@@ -22,7 +22,7 @@ struct compaction_marks {
 };
 struct compaction_marks plog_marks(const struct plog *log);
 /* Durable with the next commit of the log's directory. */
-NODISCARD enum err plog_set_marks(struct plog *log, struct compaction_marks marks);
+enum err plog_set_marks(struct plog *log, struct compaction_marks marks);
 
 /* ---- segment_pass.c ---- */
 
@@ -65,11 +65,11 @@ void segment_pass_close(void *pass);
 /* ---- log_swap.c ---- */
 
 /* The steps, each followed by a commit of the caller. `target` begins and ends where segments of the log do. */
-NODISCARD enum err plog_swap_open(struct plog *log, const struct segment *target, struct env_file **file);
-NODISCARD enum err plog_swap_prepare(struct plog *log, struct segment *target, struct file_set *set);
-NODISCARD enum err plog_swap_decide(struct plog *log, const struct segment *target);
+enum err plog_swap_open(struct plog *log, const struct segment *target, struct env_file **file);
+enum err plog_swap_prepare(struct plog *log, struct segment *target, struct file_set *set);
+enum err plog_swap_decide(struct plog *log, const struct segment *target);
 /* With ERR_OK the log has taken the target. */
-NODISCARD enum err plog_swap_finish(struct plog *log, struct removal_permit permit, struct segment *target);
+enum err plog_swap_finish(struct plog *log, struct removal_permit permit, struct segment *target);
 /* In place of any step. Removes the new files. */
 void plog_swap_cancel(struct plog *log, int64_t base_offset);
 

@@ -50,24 +50,24 @@ struct plog_care {
     struct care_job *job;                              /* NULL: nothing is under way */
 };
 /* Inspects the suspect segment with this base offset, as fast as the disk allows. */
-NODISCARD enum err plog_inspect(struct plog *log, int64_t segment, struct plog_care *care);
+enum err plog_inspect(struct plog *log, int64_t segment, struct plog_care *care);
 /* Inspects any segment, slowly and past the page cache. If it has flaws, plog_shared.on_suspect is told. */
-NODISCARD enum err plog_scrub(struct plog *log, int64_t segment, int64_t bytes_per_second, struct plog_care *care);
+enum err plog_scrub(struct plog *log, int64_t segment, int64_t bytes_per_second, struct plog_care *care);
 /* Patches the flaw that begins at `offset`, or its first part. `batches` are what another replica has from that offset on, and are copied.
  * Below plog_purged_end(), that replica must be cleaned up to there.
  * ERR_CORRUPT: they are damaged themselves, or belong to another history. */
-NODISCARD enum err plog_patch(struct plog *log, int64_t offset, struct slice batches, struct plog_care *care);
+enum err plog_patch(struct plog *log, int64_t offset, struct slice batches, struct plog_care *care);
 /* The base offset of the first segment at or above `offset` whose index of aborted transactions is doubted (abort_index.h), or -1. */
 int64_t plog_next_doubted(const struct plog *log, int64_t offset);
 /* Makes that index again. ERR_CORRUPT: a flaw must be patched first. */
-NODISCARD enum err plog_rebuild_aborts(struct plog *log, int64_t segment, struct plog_care *care);
+enum err plog_rebuild_aborts(struct plog *log, int64_t segment, struct plog_care *care);
 /* Whether the state of the producers was made from damaged segments. */
 bool plog_doubts_producers(const struct plog *log);
 /* Makes it again, beside appends. Indexes of aborted transactions become doubted. ERR_CORRUPT: a flaw must be patched first. */
-NODISCARD enum err plog_remake_producers(struct plog *log, struct plog_care *care);
+enum err plog_remake_producers(struct plog *log, struct plog_care *care);
 /* Whether plog_delete_old_segments() has stopped at a segment whose age must be read from the disk. plog_confirm_age() does that. */
 bool plog_awaits_age(const struct plog *log);
-NODISCARD enum err plog_confirm_age(struct plog *log, struct plog_care *care);
+enum err plog_confirm_age(struct plog *log, struct plog_care *care);
 /* Does nothing if nothing is under way. */
 void plog_care_cancel(struct plog_care *care);
 

@@ -20,6 +20,6 @@ void file_set_clear(struct file_set *set);
 static inline bool file_set_is_empty(const struct file_set *set) { return set->file_count + set->directory_count == 0; }
 /* The env takes references of its own, so the set may be cleared at once. */
 void file_set_commit(struct file_set *set, struct env *env, struct env_op *op);
-NODISCARD enum err file_set_commit_wait(struct file_set *set, struct env *env);
+enum err file_set_commit_wait(struct file_set *set, struct env *env);
 
 #endif

@@ -18,13 +18,12 @@ struct journal;
 
 /* Reserves `bytes` for the file in `directory`, and writes a first, empty frame over whatever is there. Waits for the disk. The name of a
  * new file is durable with the next commit of the directory. */
-NODISCARD enum err journal_create(struct env *env, const char *directory, struct journal_identity identity, int64_t bytes,
-                                  struct journal **out);
+enum err journal_create(struct env *env, const char *directory, struct journal_identity identity, int64_t bytes, struct journal **out);
 /* Writes and flushes that frame once more, so that the caller can time a durable write. No other frame may have been written. */
-NODISCARD enum err journal_repeat_first_frame(struct journal *journal);
+enum err journal_repeat_first_frame(struct journal *journal);
 void journal_destroy(struct journal *journal);
 /* A missing file is no error. */
-NODISCARD enum err journal_remove(struct env *env, const char *directory);
+enum err journal_remove(struct env *env, const char *directory);
 
 enum journal_room {
     JOURNAL_ROOM_NOW,
@@ -66,7 +65,7 @@ struct journal_copy {
     size_t size;
 };
 /* journal_copy_deinit() is needed after an error, too. */
-NODISCARD enum err journal_copy_init(struct journal_copy *copy, struct env *env, const char *directory);
+enum err journal_copy_init(struct journal_copy *copy, struct env *env, const char *directory);
 void journal_copy_deinit(struct journal_copy *copy);
 
 #endif

@@ -117,11 +117,11 @@ struct plog_recovery {
 };
 /* Opens the log in `log_dir`/`name` and recovers it, waiting for the disk: start-up only. ERR_CORRUPT comes with PLOG_DAMAGED: *log is then
  * NULL, and nothing is removed. The caller reports the damage and may set the directory aside. */
-NODISCARD enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
-                             const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
+enum err plog_open(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
+                   const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
 /* The same for the threads of env_parallel(): changes nothing in `shared`. The owner calls plog_take_over() before it uses the log. */
-NODISCARD enum err plog_open_apart(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
-                                   const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
+enum err plog_open_apart(struct plog_shared *shared, const char *log_dir, const char *name, const struct plog_config *config,
+                         const struct plog_claims *claims, struct plog **log, struct plog_recovery *recovery);
 void plog_take_over(struct plog *log);
 /* Splits "TOPIC-PARTITION". False for any other name, also for those that end in -delete, -stray or -future. */
 bool plog_parse_name(struct slice name, struct slice *topic, int32_t *partition);
@@ -137,7 +137,7 @@ bool plog_is_padding(int64_t position, struct slice rest);
 
 /* Writes indexes and the producer snapshot, and commits everything, waiting for the disk. To be called before the mark of a clean shutdown
  * is written. All logs share two commits, unless descriptors are short. plog_may_close() must be true for each. */
-NODISCARD enum err plog_close_together(struct plog *const *logs, size_t count);
+enum err plog_close_together(struct plog *const *logs, size_t count);
 /* False while a flush, a truncation or a file of the log is under way, or it needs a write-back. */
 bool plog_may_close(const struct plog *log);
 /* Operations under way still end, and call done(). The memory is freed after the last of them. */
@@ -154,7 +154,7 @@ int32_t plog_partition(const struct plog *log);
 /* Whether the log has never been used: it has no files, and nothing that a checkpoint would keep. */
 bool plog_is_blank(const struct plog *log);
 /* Creates the directory and the empty segment of a blank log, as its first append would. Its next flush makes them durable. */
-NODISCARD enum err plog_create_files(struct plog *log);
+enum err plog_create_files(struct plog *log);
 struct uuid plog_topic_id(const struct plog *log);
 int64_t plog_start(const struct plog *log);       /* log start offset */
 int64_t plog_end(const struct plog *log);         /* log end offset */
@@ -220,7 +220,7 @@ struct plog_batch {
  * sets their offsets, the leader epoch and, with LogAppendTime, the time, and it checks sequence numbers and producer epochs. All batches
  * of the call that go to one segment are written together, up to 32 at a time. On ERR_OK look at each verdict. After an error no batch with
  * verdict FAILED is in the log. */
-NODISCARD enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t count, int32_t leader_epoch);
+enum err plog_append_leader(struct plog *log, struct plog_batch *batches, size_t count, int32_t leader_epoch);
 
 /* If only transactions wait for a flush, batches go to the page cache at once, and no copy of the others is kept for the journal. */
 void plog_expect_late_flushes(struct plog *log, bool are_late);
@@ -238,11 +238,10 @@ struct plog_follower_append {
     int64_t gap_end;      /* with ERR_CORRUPT: the batch looks compacted, and needs plog_allow_gaps() up to here; otherwise 0 */
     bool is_epoch_older;  /* with ERR_CORRUPT: the batch has an epoch below the last one of this log */
 };
-NODISCARD enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
-                                        struct plog_follower_append *out);
+enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
+                              struct plog_follower_append *out);
 /* As plog_append_follower(), for a leader that copies from another cluster. It keeps the buffer for its followers. */
-NODISCARD enum err plog_append_linked(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch,
-                                      struct plog_follower_append *out);
+enum err plog_append_linked(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, struct plog_follower_append *out);
 
 /* ---- read ---------------------------------------------------------------------------------------------------------- */
 
@@ -276,9 +275,9 @@ struct plog_read {
 };
 /* ERR_NOT_FOUND: offset is outside [start, end]. ERR_AGAIN: the bytes are not in memory. ERR_CORRUPT: the batch is damaged
  * (damage.h). Never blocks. */
-NODISCARD enum err plog_read(struct plog *log, struct plog_read *read);
+enum err plog_read(struct plog *log, struct plog_read *read);
 /* The same, but moves `offset` on while that gives only batches without records, and others follow. Not for followers. */
-NODISCARD enum err plog_read_records(struct plog *log, struct plog_read *read);
+enum err plog_read_records(struct plog *log, struct plog_read *read);
 void plog_read_release(struct plog_read *read);
 
 /* Reads a wanted range, so that the kernel has it in its cache. Takes over the reference in `want`. */
@@ -300,9 +299,9 @@ struct plog_found_offset {
 };
 /* The first record whose timestamp is at least timestamp_ms. Finds nothing if it is at or above offset `limit`. ERR_AGAIN as in
  * plog_read(). */
-NODISCARD enum err plog_find_timestamp(struct plog *log, int64_t timestamp_ms, int64_t limit, struct plog_found_offset *out);
+enum err plog_find_timestamp(struct plog *log, int64_t timestamp_ms, int64_t limit, struct plog_found_offset *out);
 /* The first record with the greatest timestamp. */
-NODISCARD enum err plog_find_max_timestamp(struct plog *log, struct plog_found_offset *out);
+enum err plog_find_max_timestamp(struct plog *log, struct plog_found_offset *out);
 
 /* ---- leader epochs ------------------------------------------------------------------------------------------------- */
 
@@ -353,7 +352,7 @@ bool plog_end_idle_direct(struct plog *log);
 bool plog_wants_save(const struct plog *log);
 /* If so, writes the indexes up to there and the producers, so that recovery can begin there. The caller commits `set` before the next save
  * and before a clean close. */
-NODISCARD enum err plog_save(struct plog *log, struct file_set *set);
+enum err plog_save(struct plog *log, struct file_set *set);
 
 /* ---- the journal --------------------------------------------------------------------------------------------------- */
 
@@ -440,16 +439,16 @@ int64_t plog_oldest_bytes(const struct plog *log, int64_t high_watermark);
 
 /* Gives the log and its directory another topic name. Nothing may work on its files. ERR_AGAIN: flush the log, and call again.
  * After ERR_OK the caller commits the log directory, and then calls plog_end_rename(). The former name is taken until then. */
-NODISCARD enum err plog_rename(struct plog *log, const char *topic);
-NODISCARD enum err plog_end_rename(struct plog *log);
+enum err plog_rename(struct plog *log, const char *topic);
+enum err plog_end_rename(struct plog *log);
 /* Renames the directory to TOPIC-PARTITION.UNIQUE-delete at once, so that a new log can take the name. Removes the directory in the
  * background when the rename is durable, then calls done() and destroys the log. If a truncation is under way, it takes no further step. */
 void plog_delete(struct plog *log, struct plog_op *op);
 /* For start-up; waits for the disk. Removes a directory that a crash left half deleted. */
-NODISCARD enum err plog_remove_directory(struct removal_permit permit, const char *log_dir, const char *name);
+enum err plog_remove_directory(struct removal_permit permit, const char *log_dir, const char *name);
 /* For start-up; waits for the disk. Renames the directory to TOPIC-PARTITION.UNIQUE-stray. The node never uses it again; it is kept for the
  * operator. */
-NODISCARD enum err plog_set_aside(struct env *env, const char *log_dir, const char *name);
+enum err plog_set_aside(struct env *env, const char *log_dir, const char *name);
 
 /* ---- producers ----------------------------------------------------------------------------------------------------- */
 
@@ -484,7 +483,7 @@ struct plog_aborted {
 };
 /* The aborted transactions that overlap the batches of a read below the last stable offset. ERR_AGAIN as in plog_read(). ERR_CORRUPT: an
  * index is doubted, or the state of the producers from which it was made (damage.h). */
-NODISCARD enum err plog_find_aborted(struct plog *log, struct plog_read *read, struct plog_aborted *found);
+enum err plog_find_aborted(struct plog *log, struct plog_read *read, struct plog_aborted *found);
 
 /* Asserts the rules above, as far as that is cheap. SKIFF_VERIFY builds also check each segment. */
 void plog_invariants(const struct plog *log);

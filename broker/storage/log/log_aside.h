@@ -45,11 +45,11 @@ struct plog_damage_cut {
 char *plog_aside_name(const char *log_name, uint64_t seed);
 /* Moves the later segments to that directory, and copies the rest of the damaged one there. Makes no directory if there is neither. Waits
  * for the disk: for recovery only. */
-NODISCARD enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, uint64_t seed);
+enum err plog_aside_behind_damage(struct plog *log, const struct plog_damage_cut *cut, uint64_t seed);
 /* Whether the log has the last batch of the log in that directory, or starts behind it. Waits for the disk: for recovery only. */
 bool plog_continues_directory(const struct plog *log, const char *directory);
 /* Writes journal entries of one log to the new directory `name`, before the start overwrites the journal. Waits for the disk. */
-NODISCARD enum err plog_aside_entries(struct env *env, const char *log_dir, const char *name, const char *log_name,
-                                      const struct journal_entry *entries, size_t count);
+enum err plog_aside_entries(struct env *env, const char *log_dir, const char *name, const char *log_name,
+                            const struct journal_entry *entries, size_t count);
 
 #endif

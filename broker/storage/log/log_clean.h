@@ -16,7 +16,7 @@ int64_t plog_gaps_end_of_name(const char *file_name);
 /* For a log that is not open: notes in its directory that Apache Kafka has written it up to `end`. Kafka's offset indexes are less exact,
  * and its compaction leaves gaps, also at the ends of segments. `old_marks` is NULL or the name of a file with plog_gaps_end_of_name()
  * above 0, which is replaced. The caller makes all that durable. */
-NODISCARD enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end, bool is_compacted, const char *old_marks);
+enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end, bool is_compacted, const char *old_marks);
 /* Below this offset each key has one record at most, and no record belongs to an aborted transaction. */
 int64_t plog_cleaned_end(const struct plog *log);
 /* The batches below this offset are durable in their files. They may have other places there than the journal says. */
@@ -27,7 +27,7 @@ int64_t plog_committed_end(const struct plog *log);
 int64_t plog_purged_end(const struct plog *log);
 /* For a follower, with the two offsets of its leader. plog_append_follower() takes compacted batches a little later, when they are durable.
  */
-NODISCARD enum err plog_allow_gaps(struct plog *log, int64_t gaps_end, int64_t purged_end);
+enum err plog_allow_gaps(struct plog *log, int64_t gaps_end, int64_t purged_end);
 
 /* ---- whether to clean it ------------------------------------------------------------------------------------------- */
 
@@ -90,7 +90,7 @@ void plog_abandon_cleaning(struct plog_cleaning *cleaning);
 /* For a full disk. Moves the log start into the first segment, so that `retention_bytes` stay (-1: no such limit), and closes the segment.
  * ERR_NOT_FOUND: nothing was done, because less than half of the segment would go, or the rest cannot be copied. ERR_AGAIN as in
  * plog_read(). */
-NODISCARD enum err plog_prepare_front_cut(struct plog *log, int64_t retention_bytes, int64_t high_watermark, struct plog_want *want);
+enum err plog_prepare_front_cut(struct plog *log, int64_t retention_bytes, int64_t high_watermark, struct plog_want *want);
 /* False until the log has been flushed since. */
 bool plog_may_cut_front(const struct plog *log);
 /* A cleaning that replaces the first segment by one without the batches below the log start, which must be durable. Of the inputs it needs

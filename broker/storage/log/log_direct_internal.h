@@ -22,7 +22,7 @@ void segment_end_direct(struct segment *segment);
 void plog_use_page_cache(struct plog *log);
 void segment_free_direct(struct segment *segment);
 /* For requests, before they read the segment's file. ERR_AGAIN as in plog_read(). */
-NODISCARD enum err plog_prepare_file_read(struct plog *log, struct segment *segment, struct plog_want *want);
+enum err plog_prepare_file_read(struct plog *log, struct segment *segment, struct plog_want *want);
 /* To be called when a reader is behind the tail cache. Appends then go through the page cache for a while. */
 void plog_note_lagging_read(struct plog *log);
 

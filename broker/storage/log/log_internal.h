@@ -166,7 +166,7 @@ void plog_unref(struct plog *log);
 void plog_fail(struct plog *log, enum err err);
 /* Returns ERR_NO_SPACE, ERR_AGAIN and ERR_OK as they are. After any other error the disk cannot be trusted: calls plog_fail() and returns
  * ERR_IO. */
-NODISCARD enum err plog_check(struct plog *log, enum err err);
+enum err plog_check(struct plog *log, enum err err);
 static inline struct segment *plog_active(const struct plog *log) { return log->segments[log->segment_count - 1]; }
 struct segment *plog_push_segment(struct plog *log, int64_t base_offset);
 /* Computes closed_bytes and settled_count again, after segments were opened or removed. */
@@ -179,17 +179,17 @@ int64_t plog_segment_ms(const struct plog *log, const struct segment *segment);
 uint32_t plog_segment_at(const struct plog *log, int64_t offset);
 /* Writes partition.metadata and adds it to `set`, which the caller commits. The text always has the same length, so the file need not be
  * truncated. */
-NODISCARD enum err plog_write_metadata(struct plog *log, struct file_set *set);
+enum err plog_write_metadata(struct plog *log, struct file_set *set);
 /* Creates the directory and partition.metadata if they do not exist. */
-NODISCARD enum err plog_ensure_directory(struct plog *log);
+enum err plog_ensure_directory(struct plog *log);
 /* Adds to `set` all files and directories that are unsynced, or in a flush that is under way. */
-NODISCARD enum err plog_add_unsynced(struct plog *log, struct file_set *set);
+enum err plog_add_unsynced(struct plog *log, struct file_set *set);
 /* Opens the file of the active segment, and creates it if it is missing. */
-NODISCARD enum err plog_open_active(struct plog *log, struct env_file **file);
+enum err plog_open_active(struct plog *log, struct env_file **file);
 /* Closes the active segment and begins the next one. Does nothing if the active segment is empty. */
-NODISCARD enum err plog_roll(struct plog *log);
+enum err plog_roll(struct plog *log);
 /* For a roll that no append needs, and that may be due in all logs at once. ERR_AGAIN: descriptors are short. */
-NODISCARD enum err plog_roll_early(struct plog *log);
+enum err plog_roll_early(struct plog *log);
 /* Notes that leader-epoch-checkpoint is out of date from `offset` on. */
 void plog_epochs_changed(struct plog *log, int64_t offset);
 
@@ -211,27 +211,27 @@ bool plog_producer_event(const struct record_batch *batch, struct producer_event
 /* The clock for the age of producers. It is monotonic: a jump of the wall clock must not make the log forget a producer. */
 int64_t plog_producer_time_us(const struct plog *log);
 /* Writes a snapshot of the producers at the log end. On a full disk there will be none, which is no error. */
-NODISCARD enum err plog_write_snapshot(struct plog *log);
+enum err plog_write_snapshot(struct plog *log);
 /* The same, but the caller commits `set`, in place of the log's next flush. */
-NODISCARD enum err plog_write_snapshot_to(struct plog *log, struct file_set *set);
+enum err plog_write_snapshot_to(struct plog *log, struct file_set *set);
 /* Removes snapshots inside segments, so that they lie the further apart the older they are. The newest two stay. */
-NODISCARD enum err plog_thin_snapshots(struct plog *log);
-NODISCARD enum err plog_remove_snapshot(struct plog *log, uint32_t i);
+enum err plog_thin_snapshots(struct plog *log);
+enum err plog_remove_snapshot(struct plog *log, uint32_t i);
 /* For the end of a replay. If that has removed a torn snapshot, writes a new one: retention will remove those before it. */
-NODISCARD enum err plog_replace_lost_snapshot(struct plog *log);
+enum err plog_replace_lost_snapshot(struct plog *log);
 void plog_note_snapshot(struct plog *log, int64_t offset);
 bool plog_has_snapshot(const struct plog *log, int64_t offset);
 /* Adds the file of an existing snapshot to `set`. */
-NODISCARD enum err plog_add_snapshot(const struct plog *log, int64_t offset, struct file_set *set);
+enum err plog_add_snapshot(const struct plog *log, int64_t offset, struct file_set *set);
 /* Writes a new one with producer_snapshot_write_below(). On a full disk there will be none, which is no error. */
-NODISCARD enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_set *set);
-NODISCARD enum err plog_remove_snapshots_below(struct plog *log, int64_t offset);
+enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_set *set);
+enum err plog_remove_snapshots_below(struct plog *log, int64_t offset);
 /* For a replay that may miss batches of the segment at `base_offset`. The state of the producers, later snapshots and later entries of
  * aborted transactions may then be wrong, until plog_remake_producers(). The empty file BASE.skipped tells that to the next start. */
-NODISCARD enum err plog_doubt_producers(struct plog *log, int64_t base_offset);
-NODISCARD enum err plog_trust_producers(struct plog *log);
+enum err plog_doubt_producers(struct plog *log, int64_t base_offset);
+enum err plog_trust_producers(struct plog *log);
 /* Ends the doubt with the right state at the log end, and discards what was derived from the old one. `producers` gets the old one. */
-NODISCARD enum err plog_replace_producers(struct plog *log, struct producer_state *producers);
+enum err plog_replace_producers(struct plog *log, struct producer_state *producers);
 /* To be called for each appended batch with record_batch_forgets_producers(). */
 void plog_note_ending_batch(struct plog *log, const struct record_batch *head);
 /* For the end of a recovery or a truncation, when the open transactions are known. May wait for the disk. */
@@ -248,11 +248,10 @@ void plog_hold_stable(struct plog *log, int64_t first_offset, int64_t end);
 /* For the end of a truncation, when the state of the producers knows which transactions are open again. */
 void plog_cut_unstable(struct plog *log);
 /* segment_write_aborts() for all segments. */
-NODISCARD enum err plog_write_aborts(struct plog *log, struct file_set *set);
+enum err plog_write_aborts(struct plog *log, struct file_set *set);
 void plog_doubt_aborts(struct plog *log, struct segment *segment);
 /* As plog_find_aborted() for the offsets from `from` up to `end`, but with the markers, and in their order. The caller frees *txns. */
-NODISCARD enum err plog_list_aborted(struct plog *log, int64_t from, int64_t end, struct plog_want *want, struct ended_txn **txns,
-                                     size_t *count);
+enum err plog_list_aborted(struct plog *log, int64_t from, int64_t end, struct plog_want *want, struct ended_txn **txns, size_t *count);
 /* log_abort_list.c. To be called when a segment may have got or lost its index files. */
 void plog_update_abort_list(struct plog *log);
 
@@ -267,14 +266,13 @@ struct replayed_txns {
 };
 /* Makes the state at the log end from the newest good snapshot and the headers of the batches after it. Waits for the disk. `txns` may be
  * NULL. */
-NODISCARD enum err plog_rebuild_producers_wait(struct plog *log, struct replayed_txns *txns);
+enum err plog_rebuild_producers_wait(struct plog *log, struct replayed_txns *txns);
 /* The same as a step of a truncation, without waiting. */
 void plog_rebuild_producers(struct plog *log, int64_t now_us);
 /* Lets the scan of a recovery do that work, if the newest good snapshot is not below `offset`. The scan must then pass every batch from
  * there on to plog_replay_scanned(), and plog_rebuild_producers_wait() reads nothing. */
-NODISCARD enum err plog_replay_with_scan(struct plog *log, int64_t offset);
-NODISCARD enum err plog_replay_scanned(struct plog *log, struct segment_cursor *cursor, int64_t position, struct record_batch head,
-                                       size_t size);
+enum err plog_replay_with_scan(struct plog *log, int64_t offset);
+enum err plog_replay_scanned(struct plog *log, struct segment_cursor *cursor, int64_t position, struct record_batch head, size_t size);
 void plog_abandon_replay(struct plog *log);
 
 /* ---- log_copy.c ---------------------------------------------------------------------------------------------------- */
@@ -282,7 +280,7 @@ void plog_abandon_replay(struct plog *log);
 /* A step of a truncation: copies what stays of the last segment to a new file, which is then committed and takes the old one's name. */
 void plog_copy_segment(struct plog *log, int64_t now_us);
 struct env_file *plog_copy_file(const struct plog *log);
-NODISCARD enum err plog_take_copy(struct plog *log);
+enum err plog_take_copy(struct plog *log);
 /* The disk is full: gives back the space that the unfinished copy takes. */
 void plog_empty_copy(struct plog *log);
 void plog_abandon_copy(struct plog *log);
@@ -294,7 +292,7 @@ void plog_continue_truncation(struct plog *log, enum err err, int64_t now_us);
 void plog_abandon_truncation_wait(struct plog *log);
 /* To be called before an empty log's file is replaced. Until the next flush, recovery then expects neither a file nor records from `limit`
  * on. Nothing is committed: if a power cut loses the limit, the empty replica only counts as damaged, and is refilled. */
-NODISCARD enum err plog_limit_recovery(struct plog *log, int64_t limit);
+enum err plog_limit_recovery(struct plog *log, int64_t limit);
 struct removal *plog_queue_removal(struct plog *log, int64_t base_offset, enum removal_kind kind);
 void plog_run_removals(struct plog *log);
 /* To be called when a write of leader-epoch-checkpoint has ended: removals wait for it. */
@@ -306,25 +304,25 @@ struct removal_permit plog_permit_resumed(struct plog *log, const char *done);
 /* The offsets and bytes of the segments from number `from` up to `to`. */
 struct removal_range plog_range_of(const struct plog *log, uint32_t from, uint32_t to);
 /* A missing file is no error. */
-NODISCARD enum err plog_unlink_records(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix);
+enum err plog_unlink_records(struct plog *log, struct removal_permit permit, int64_t base_offset, const char *suffix);
 /* The same for a file without records. */
-NODISCARD enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
+enum err plog_unlink_file(struct plog *log, int64_t base_offset, const char *suffix);
 /* Deletes the files of a segment at once. The caller makes that durable. */
-NODISCARD enum err plog_unlink_segment(struct plog *log, struct removal_permit permit, int64_t base_offset);
+enum err plog_unlink_segment(struct plog *log, struct removal_permit permit, int64_t base_offset);
 /* plog_unique_name() with these numbers in place of random ones. */
 char *plog_marked_name(const char *name, uint64_t high, uint64_t low, const char *suffix);
 /* The same when they have been renamed to .deleted. */
-NODISCARD enum err plog_unlink_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset);
+enum err plog_unlink_deleted(struct plog *log, struct removal_permit permit, int64_t base_offset);
 /* Finds the batch that contains `offset`. Everything from *position on is cut off. *end is the new log end. */
-NODISCARD enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
+enum err segment_find_cut_wait(struct segment *segment, int64_t offset, int64_t *position, int64_t *end);
 /* Makes the name TOPIC-PARTITION.UNIQUE-SUFFIX, which no partition can have. The caller frees it. */
 char *plog_unique_name(struct env *env, const char *name, const char *suffix);
 /* The caller frees the result. */
 char *plog_join_path(const char *directory, const char *name);
 /* plog_remove_directory() for a whole path. */
-NODISCARD enum err plog_remove_tree(struct removal_permit permit, const char *directory);
+enum err plog_remove_tree(struct removal_permit permit, const char *directory);
 /* Deletes the index files of a segment that was cut, because they have entries for batches above the cut. */
-NODISCARD enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
+enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 
 /* ---- log_age.c ----------------------------------------------------------------------------------------------------- */
 
@@ -345,7 +343,7 @@ NODISCARD bool plog_delay_removal(struct plog *log, const struct removal *remova
 /* To be called when the delay may have changed. */
 void plog_plan_delayed(struct plog *log);
 /* There must be a delayed segment. */
-NODISCARD enum err plog_remove_oldest_delayed(struct plog *log);
+enum err plog_remove_oldest_delayed(struct plog *log);
 /* Leaves the files. */
 void plog_forget_delayed(struct plog *log);
 
@@ -354,11 +352,11 @@ void plog_forget_delayed(struct plog *log);
 /* For each file that recovery finds in the log's directory. */
 void plog_note_marks(struct plog *log, const char *file_name);
 /* For recovery, before it opens a segment: finishes the swap of BASE.log.swap. */
-NODISCARD enum err plog_recover_swap(struct plog *log, int64_t base_offset);
+enum err plog_recover_swap(struct plog *log, int64_t base_offset);
 /* For the end of recovery, which has accepted gaps up to `found_gaps_end`, and may have cut the log. */
-NODISCARD enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end);
+enum err plog_recover_marks(struct plog *log, int64_t found_gaps_end);
 /* For a truncation, after the journal's entries were made outdated. The caller commits the directory. */
-NODISCARD enum err plog_cut_marks(struct plog *log, int64_t end);
+enum err plog_cut_marks(struct plog *log, int64_t end);
 /* A follower may append a batch after a gap if its base offset is at most this. */
 int64_t plog_allowed_gaps_end(const struct plog *log);
 /* To be called before the segments below `offset` are removed. */
@@ -381,9 +379,9 @@ void plog_drop_fresh(struct plog *log);
 /* For each file that recovery finds in the log's directory. */
 void plog_note_generation(struct plog *log, const char *file_name);
 /* Gives the log's directory its first generation, if the node uses a journal. */
-NODISCARD enum err plog_ensure_generation(struct plog *log);
+enum err plog_ensure_generation(struct plog *log);
 /* Makes all entries of the log outdated, once its directory is committed. */
-NODISCARD enum err plog_raise_generation(struct plog *log);
+enum err plog_raise_generation(struct plog *log);
 void plog_free_journal(struct plog *log);
 
 #endif

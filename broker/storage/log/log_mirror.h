@@ -25,7 +25,7 @@ void plog_mirror_destroy(struct plog_mirror *mirror);
 /* Takes the next step of a pass, with at most `bytes_max` bytes. No truncation or cleaning may be under way. ERR_AGAIN: op->done() will
  * come, and the pass goes on if it brings no error. ERR_OK: the pass is over, and the next call begins another one. ERR_CORRUPT: the log's
  * own files cannot be read. All other errors are those of the copy's disk. */
-NODISCARD enum err plog_mirror_step(struct plog_mirror *mirror, int64_t bytes_max, struct env_op *op, int64_t *bytes);
+enum err plog_mirror_step(struct plog_mirror *mirror, int64_t bytes_max, struct env_op *op, int64_t *bytes);
 
 /* What the copy lacks. The offsets within a segment are estimated from its bytes. */
 struct plog_mirror_lag {

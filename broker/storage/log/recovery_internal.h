@@ -36,33 +36,33 @@ struct damage {
 };
 
 /* log_redo.c. Raises durable_end and the sizes of the segments. */
-NODISCARD enum err recovery_redo(struct recovery *recovery);
+enum err recovery_redo(struct recovery *recovery);
 /* Fills the segments in memory. Of a segment that can be trusted only the name and the indexes are read, of the others every batch. Stops
  * at the first damage. */
-NODISCARD enum err recovery_scan(struct recovery *recovery, struct damage *damage);
+enum err recovery_scan(struct recovery *recovery, struct damage *damage);
 /* log_save.c. Fills the segment up to the recovery point from its last save. If *is_resumed is false, only its index has changed. */
-NODISCARD enum err recovery_resume(struct recovery *recovery, struct segment *segment, bool *is_resumed);
+enum err recovery_resume(struct recovery *recovery, struct segment *segment, bool *is_resumed);
 /* Whether the files should have all records and epochs below the recovery point. */
 bool recovery_trusts_point(const struct recovery *recovery);
 /* Sets saved_count of an open segment whose index is loaded. */
-NODISCARD enum err recovery_count_saved(const struct recovery *recovery, struct segment *segment);
+enum err recovery_count_saved(const struct recovery *recovery, struct segment *segment);
 /* Whether there is a good batch after the damage, in the same segment or in a later one with an index below `until`. */
-NODISCARD enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found);
+enum err recovery_look_behind(struct recovery *recovery, const struct damage *damage, uint32_t until, bool *is_found);
 /* Whether retention has left the file of a segment with records at or above the start of the claims. */
 bool recovery_finds_expired(const struct recovery *recovery);
 /* Compares the CRC of the batch at `position`, which has `size` bytes. */
-NODISCARD enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good);
-NODISCARD enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc);
+enum err recovery_check_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t expected, bool *is_good);
+enum err recovery_compute_crc(struct segment_cursor *cursor, int64_t position, size_t size, uint32_t *crc);
 /* Whether a power cut can have caused the damage, if no flush had covered these bytes. The caller must know whether one had. */
-NODISCARD enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage, bool *is_torn);
+enum err recovery_is_torn(struct recovery *recovery, const struct damage *damage, bool *is_torn);
 /* Whether the damage is only the zeros with which a direct write has filled the last block of the log. */
-NODISCARD enum err recovery_is_padding(struct recovery *recovery, const struct damage *damage, bool *is_padding);
+enum err recovery_is_padding(struct recovery *recovery, const struct damage *damage, bool *is_padding);
 
 /* log_txn_recovery.c. For each file whose name begins with an offset. False: it is the index or the seal of a segment that is gone. */
 bool recovery_note_aborts(struct recovery *recovery, int64_t base_offset, const char *suffix);
 /* To be called before any file is removed that was a reason to doubt an index. */
-NODISCARD enum err recovery_write_doubts(struct recovery *recovery);
-NODISCARD enum err recovery_apply_txns(struct recovery *recovery, const struct replayed_txns *replayed);
+enum err recovery_write_doubts(struct recovery *recovery);
+enum err recovery_apply_txns(struct recovery *recovery, const struct replayed_txns *replayed);
 /* log_abort_list.c. Doubts the index of each listed segment that has neither file. */
 void recovery_check_abort_list(const struct recovery *recovery);
 

@@ -10,10 +10,10 @@
 
 /* Links the files of `from` in a new directory below `parent`, which the next start deletes. The caller frees *copy. It commits that
  * directory before it renames it, and commits the rename before it removes `from`. */
-NODISCARD enum err relink_copy(struct env *env, const char *from, const char *parent, char **copy);
+enum err relink_copy(struct env *env, const char *from, const char *parent, char **copy);
 /* Removes a log's directory under its own name, without waiting for the disk. */
-NODISCARD enum err relink_remove(struct removal_permit permit, const char *path);
+enum err relink_remove(struct removal_permit permit, const char *path);
 /* A rename with all these steps. It may wait for the disk, so it is for the start. Both paths must have a slash. Also takes a file. */
-NODISCARD enum err relink_rename_wait(struct env *env, const char *from, const char *to);
+enum err relink_rename_wait(struct env *env, const char *from, const char *to);
 
 #endif

@@ -51,17 +51,17 @@ struct removal_permit removal_permit(struct env *env, struct removal_counts *cou
 static inline struct removal_permit removal_without_loss(struct env *env) { return (struct removal_permit){.env = env}; }
 
 /* These take any file, and count the record files. */
-NODISCARD enum err removal_unlink(struct removal_permit permit, const char *path);
-NODISCARD enum err removal_rename(struct removal_permit permit, const char *from, const char *to);
+enum err removal_unlink(struct removal_permit permit, const char *path);
+enum err removal_rename(struct removal_permit permit, const char *from, const char *to);
 /* Of a record file. */
-NODISCARD enum err removal_truncate(struct removal_permit permit, struct env_file *file, int64_t size);
+enum err removal_truncate(struct removal_permit permit, struct env_file *file, int64_t size);
 /* Makes `call` a DELETE. The caller begins it, and calls removal_count() when it has succeeded. */
 void removal_prepare_delete(struct removal_permit permit, struct store_call *call);
 void removal_count(struct removal_permit permit);
 
 /* For directories that are renamed, and for indexes, snapshots, checkpoints and temporary files. ERR_INVALID: that is a record file. */
-NODISCARD enum err removal_unlink_other(struct env *env, const char *path);
-NODISCARD enum err removal_rename_other(struct env *env, const char *from, const char *to);
+enum err removal_unlink_other(struct env *env, const char *path);
+enum err removal_rename_other(struct env *env, const char *from, const char *to);
 bool removal_is_record_file(const char *path);
 
 void removal_add_counts(struct removal_counts *sum, const struct removal_counts *counts);

@@ -63,39 +63,38 @@ struct segment *segment_create(struct plog_shared *shared, const char *directory
 void segment_destroy(struct segment *segment);
 
 /* Opens the file if it is not open; *file is borrowed. With `may_create` a missing file is created, and *is_created is set. */
-NODISCARD enum err segment_open(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
+enum err segment_open(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
 /* The same, but leaves direct appends as they are. */
-NODISCARD enum err segment_open_to_append(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
+enum err segment_open_to_append(struct segment *segment, bool may_create, bool *is_created, struct env_file **file);
 /* Counts the batch of `size` bytes that is now at the end of the file, and adds index entries. */
 void segment_add(struct segment *segment, const struct record_batch *head, size_t size, int64_t index_interval_bytes);
 /* Returns false if the batch at `position` has zstd. Otherwise remembers that in plain_end. */
 bool segment_note_plain(struct segment *segment, int64_t position, const struct record_batch *head, size_t size);
 /* Closes the segment and writes its index files. They are added to `unsynced`, which the caller commits. On a full disk there will be no
  * index files, and the next start makes them again. */
-NODISCARD enum err segment_close(struct segment *segment, struct file_set *unsynced);
+enum err segment_close(struct segment *segment, struct file_set *unsynced);
 /* The next three functions are the steps of segment_close(). The first gives back the reserved space after the last batch. */
-NODISCARD enum err segment_give_back(struct segment *segment);
+enum err segment_give_back(struct segment *segment);
 /* Adds the largest timestamp so far as the last entry of the time index. */
 void segment_finish_index(struct segment *segment);
 /* Writes the index in memory to .index and .timeindex. */
-NODISCARD enum err segment_write_index(struct segment *segment, struct file_set *unsynced);
+enum err segment_write_index(struct segment *segment, struct file_set *unsynced);
 /* Reads only the last entry of both index files, for the largest timestamp. *is_good is false if a file is missing or cannot belong to this
  * segment. Waits for the disk. */
-NODISCARD enum err segment_check_index_wait(struct segment *segment, bool *is_good);
+enum err segment_check_index_wait(struct segment *segment, bool *is_good);
 /* Reads both index files. *is_good as above. Waits for the disk. */
-NODISCARD enum err segment_read_index_wait(struct segment *segment, bool *is_good);
+enum err segment_read_index_wait(struct segment *segment, bool *is_good);
 /* Loads the index of a closed segment without waiting. ERR_AGAIN: read *want from the disk first. */
-NODISCARD enum err segment_load_index(struct segment *segment, struct plog_want *want);
+enum err segment_load_index(struct segment *segment, struct plog_want *want);
 /* The same, but loads only what a read of `bytes` at `offset` needs. */
-NODISCARD enum err segment_load_index_at(struct segment *segment, int64_t offset, int64_t bytes, struct plog_want *want);
+enum err segment_load_index_at(struct segment *segment, int64_t offset, int64_t bytes, struct plog_want *want);
 /* Finds an offset below which all records of the segment have smaller timestamps. `earlier_ms` is about the time at which the segment
  * begins, or -1. ERR_AGAIN as above. */
-NODISCARD enum err segment_floor_time(struct segment *segment, int64_t timestamp_ms, int64_t earlier_ms, struct plog_want *want,
-                                      int64_t *offset);
+enum err segment_floor_time(struct segment *segment, int64_t timestamp_ms, int64_t earlier_ms, struct plog_want *want, int64_t *offset);
 /* Moves the entries of `window` to the segment. */
 void segment_take_window(struct segment *segment, struct segment_index *window);
 /* Reads the first entries of both index files, and waits for the disk. ERR_CORRUPT: the files do not have so many good ones. */
-NODISCARD enum err segment_read_index_front_wait(struct segment *segment, uint32_t offset_count, uint32_t time_count);
+enum err segment_read_index_front_wait(struct segment *segment, uint32_t offset_count, uint32_t time_count);
 /* Takes the segment's largest timestamp from the last entry of its time index. */
 void segment_take_last_time(struct segment *segment);
 /* To be called when the index files of the open segment are removed, or no longer agree with its index. */
@@ -104,10 +103,10 @@ void segment_forget_index_files(struct segment *segment);
 void segment_hand_over(struct segment *segment, struct plog_shared *shared);
 /* Reads the batch headers after the last index entry, and waits for the disk. Sets the segment's largest timestamp, and *next_offset to the
  * offset after the last batch. ERR_CORRUPT: a header is bad, or the indexes reach beyond the batches. */
-NODISCARD enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset);
+enum err segment_read_rest_wait(struct segment *segment, int64_t *next_offset);
 /* Cuts the segment at `position` and opens it again, in memory only. `next_offset` is its new end. The index must be loaded. Waits for the
  * disk, to read the batch headers after the last index entry. ERR_CORRUPT: these are damaged, but the segment is cut. */
-NODISCARD enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t next_offset);
+enum err segment_cut_wait(struct segment *segment, int64_t position, int64_t next_offset);
 /* To be called when a copy of [0, size) was renamed over the file. Takes over the reference to the copy. */
 void segment_replace_file(struct segment *segment, struct env_file *file);
 /* Closes the file, also of a dirty segment. Only for recovery, which writes nothing through this descriptor. */
@@ -117,14 +116,14 @@ uint64_t segment_edition(struct segment *segment);
 /* True after bytes were written; false when a commit covers all of them. */
 void segment_mark_dirty(struct segment *segment, bool is_dirty);
 /* Reserves space on the disk for `size` more bytes. This is done in large steps, up to `segment_bytes`. */
-NODISCARD enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes);
+enum err segment_reserve(struct segment *segment, int64_t size, int64_t segment_bytes);
 /* The same up to position `end`, also for a small segment. ERR_NO_SPACE: it is not reserved. */
-NODISCARD enum err segment_reserve_to(struct segment *segment, int64_t end, int64_t segment_bytes);
+enum err segment_reserve_to(struct segment *segment, int64_t end, int64_t segment_bytes);
 
 /* To be called when the segment has loaded an index, or uses one. */
 void segment_update_cache(struct segment *segment);
 /* Reads one of its small files. With `want` NULL this waits for the disk. Otherwise ERR_AGAIN: read *want from the disk first. */
-NODISCARD enum err segment_read_file(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out);
+enum err segment_read_file(struct segment *segment, const char *suffix, struct plog_want *want, struct buf **out);
 
 /* DIRECTORY/%020d.SUFFIX; the caller frees it. */
 char *segment_path(const char *directory, int64_t base_offset, const char *suffix);
@@ -136,8 +135,7 @@ char *segment_path(const char *directory, int64_t base_offset, const char *suffi
 
 /* Parses the batch header at the start of `bytes`; head->bytes is the header alone. ERR_CORRUPT: this cannot be a batch of this segment, or
  * it would be longer than `room` bytes. */
-NODISCARD enum err segment_parse_head(const struct segment *segment, struct slice bytes, int64_t room, struct record_batch *head,
-                                      size_t *size);
+enum err segment_parse_head(const struct segment *segment, struct slice bytes, int64_t room, struct record_batch *head, size_t *size);
 
 /* Reads a segment through one buffer. */
 struct segment_cursor {
@@ -152,17 +150,15 @@ struct segment_cursor {
 void segment_cursor_init(struct segment_cursor *cursor, struct segment *segment, size_t chunk_capacity, bool may_wait);
 void segment_cursor_deinit(struct segment_cursor *cursor);
 /* Returns `size` bytes at `position`, at most chunk_capacity. They are valid until the next call. ERR_NOT_FOUND: the file ends before. */
-NODISCARD enum err segment_cursor_bytes(struct segment_cursor *cursor, int64_t position, size_t size, struct slice *bytes);
+enum err segment_cursor_bytes(struct segment_cursor *cursor, int64_t position, size_t size, struct slice *bytes);
 /* The most to ask for at `position`, so that no byte is read twice. */
 size_t segment_cursor_reach(const struct segment_cursor *cursor, int64_t position);
 /* As segment_cursor_head(), but the batches end at `end`: recovery does not know segment->size yet. */
-NODISCARD enum err segment_cursor_head_within(struct segment_cursor *cursor, int64_t position, int64_t end, struct record_batch *head,
-                                              size_t *size);
+enum err segment_cursor_head_within(struct segment_cursor *cursor, int64_t position, int64_t end, struct record_batch *head, size_t *size);
 /* Reads the header of the batch at `position`, which must be below segment->size. head->bytes is the header alone. ERR_CORRUPT: there is no
  * batch. */
-NODISCARD enum err segment_cursor_head(struct segment_cursor *cursor, int64_t position, struct record_batch *head, size_t *size);
+enum err segment_cursor_head(struct segment_cursor *cursor, int64_t position, struct record_batch *head, size_t *size);
 /* Finds the first batch whose last offset is `offset` or above. Starts where the index says. ERR_NOT_FOUND: the segment has none. */
-NODISCARD enum err segment_cursor_seek(struct segment_cursor *cursor, int64_t offset, int64_t *position, struct record_batch *head,
-                                       size_t *size);
+enum err segment_cursor_seek(struct segment_cursor *cursor, int64_t offset, int64_t *position, struct record_batch *head, size_t *size);
 
 #endif

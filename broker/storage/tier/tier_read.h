@@ -15,12 +15,12 @@ struct tier_source {
 };
 
 /* What tier_read() at this offset would return, without reading. */
-NODISCARD enum err tier_prepare_read(const struct tier_source *source, int64_t offset);
+enum err tier_prepare_read(const struct tier_source *source, int64_t offset);
 /* As plog_read_records(), and as plog_find_aborted() unless `aborted` is NULL. The batches are from one chunk. */
-NODISCARD enum err tier_read(const struct tier_source *source, struct plog_read *read, struct plog_aborted *aborted);
+enum err tier_read(const struct tier_source *source, struct plog_read *read, struct plog_aborted *aborted);
 /* The first record from `start` up to, but without, `limit` that has at least this timestamp. */
-NODISCARD enum err tier_find_timestamp(const struct tier_source *source, int64_t start, int64_t limit, int64_t timestamp_ms,
-                                       struct plog_found_offset *out);
+enum err tier_find_timestamp(const struct tier_source *source, int64_t start, int64_t limit, int64_t timestamp_ms,
+                             struct plog_found_offset *out);
 /* The greatest timestamp of the segments with such offsets; -1: none. */
 int64_t tier_max_timestamp(const Skiff__TierManifest *manifest, int64_t start, int64_t limit);
 

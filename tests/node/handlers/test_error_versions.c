@@ -30,7 +30,7 @@ START_TEST(older_clients_get_older_errors)
         {API_FETCH, 4, KAFKA_UNKNOWN_SERVER_ERROR, KAFKA_UNKNOWN_SERVER_ERROR},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        ck_assert_msg(kafka_error_for(cases[i].key, cases[i].version, (int16_t)cases[i].error) == (int16_t)cases[i].told, "case %zu", i);
+        ck_assert_msg(kafka_error_for(cases[i].key, cases[i].version, cases[i].error) == (int16_t)cases[i].told, "case %zu", i);
 }
 END_TEST
 

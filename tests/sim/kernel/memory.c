@@ -5,6 +5,8 @@
 #include "common/mem.h"
 #include "tests/sim/kernel/sim_internal.h"
 
+#include <stdckdint.h>
+
 /* In front of each allocation; keeps malloc's alignment. */
 struct block {
     _Alignas(16) struct list_node node;
@@ -80,7 +82,7 @@ static void block_detach(struct block *block)
 void *__wrap_mem_calloc(size_t count, size_t size)
 {
     size_t total = 0;
-    ASSERT(!__builtin_mul_overflow(count, size, &total));
+    ASSERT(!ckd_mul(&total, count, size));
     return block_attach(sim_alloc(sizeof(struct block) + total), total);
 }
 
@@ -90,7 +92,7 @@ void *__wrap_mem_realloc(void *pointer, size_t count, size_t size)
 {
     if (!pointer) return __wrap_mem_calloc(count, size);
     size_t total = 0;
-    ASSERT(!__builtin_mul_overflow(count, size, &total));
+    ASSERT(!ckd_mul(&total, count, size));
     struct block *block = (struct block *)pointer - 1;
     block_detach(block);
     return block_attach(sim_realloc(block, sizeof(struct block) + total), total);

@@ -202,7 +202,7 @@ static void on_link_answer(struct client_call *call, enum err err, const void *r
                                  : on_share_acknowledged(link, acknowledged);
     link->is_served = !must_pause;
     link->session_epoch = error ? 0 : link->session_epoch + 1;
-    end_link_request(link, error ? error : (int16_t)KAFKA_UNKNOWN_SERVER_ERROR);
+    end_link_request(link, error ? error : KAFKA_UNKNOWN_SERVER_ERROR);
     if (share_has_mishap(link->member, 10))
         wake_link(link, share_history_of(link->member)->lock_ms * SIM_MS);
     else if (share_history_of(link->member)->has_backlog && !link_workload(link)->is_stopping)

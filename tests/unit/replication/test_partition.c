@@ -137,7 +137,7 @@ static void step(struct player *player, struct partition_event event)
         if (waiter->error == KAFKA_NONE)
             say(player, "ack %lld\n", (long long)waiter->required_offset);
         else
-            say(player, "fail %lld %s\n", (long long)waiter->required_offset, kafka_error_name((int16_t)waiter->error));
+            say(player, "fail %lld %s\n", (long long)waiter->required_offset, kafka_error_name(waiter->error));
         list_remove(node);
     }
     if (!actions.propose) return;

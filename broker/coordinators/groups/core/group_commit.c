@@ -82,7 +82,7 @@ static void add_topic_commits(const struct group_shard *shard, struct group_batc
             takes_topic && (!link || link_commit_takes_offset(link, in, partition->partition_index, partition->committed_offset));
         int64_t commit_ms = has_losses ? commit_time_after_losses(shard, &known, partition->partition_index) : shard->wall_ms;
         enum kafka_error error = is_taken ? check_offset_partition(shard, room, topic, partition) : topic_error;
-        request->out.commit.topics[at].partitions[k].error_code = (int16_t)error;
+        request->out.commit.topics[at].partitions[k].error_code = error;
         if (is_taken && error == KAFKA_NONE && !batch_is_too_large(batch)) add_commit(shard, batch, request, in, partition, commit_ms);
     }
 }

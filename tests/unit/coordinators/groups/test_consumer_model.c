@@ -139,7 +139,7 @@ static void classic_receive(struct client *c, struct ask *ask)
     int error = r->type == GROUP_JOIN   ? r->out.join.error_code
                 : r->type == GROUP_SYNC ? r->out.sync.error_code
                                         : r->out.heartbeat.error_code;
-    if (is_passing((int16_t)error)) return;
+    if (is_passing(error)) return;
     c->must_join |= error != KAFKA_NONE;
     if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_INSTANCE_ID || error == KAFKA_ILLEGAL_GENERATION) {
         c->owned = c->allowed = 0;

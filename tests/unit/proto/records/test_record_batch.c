@@ -189,7 +189,7 @@ START_TEST(headers_of_clients)
     struct buf *buf = build_plain(5);
     set(buf, bad->at, bad->value, bad->n);
     struct record_batch_verdict v = validate(buf, &lenient);
-    ck_assert_msg(v.error == bad->error, "%s: %s", bad->name, kafka_error_name((int16_t)v.error));
+    ck_assert_msg(v.error == bad->error, "%s: %s", bad->name, kafka_error_name(v.error));
     ck_assert((v.message != NULL) == (v.error != KAFKA_NONE));
     buf_unref(buf);
 }

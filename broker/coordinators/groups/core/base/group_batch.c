@@ -277,6 +277,6 @@ enum kafka_error append_error_to_client(enum kafka_error error)
         {KAFKA_INVALID_FETCH_SIZE, KAFKA_UNKNOWN_SERVER_ERROR},
     };
     for (size_t i = 0; i < ARRAY_COUNT(table); i++)
-        if ((int16_t)error == table[i].from) return (enum kafka_error)table[i].to;
+        if (error == table[i].from) return (enum kafka_error)table[i].to;
     return error;
 }

@@ -65,13 +65,13 @@ struct group_record {
 
 bool group_kind_has_record(enum group_kind group_kind, enum consumer_record kind);
 /* ERR_CORRUPT: not a key. */
-NODISCARD enum err group_record_parse_key(struct slice key, struct group_record_key *out);
+enum err group_record_parse_key(struct slice key, struct group_record_key *out);
 /* A value that is no tombstone. ERR_CORRUPT: malformed; ERR_INVALID: a version that is not known. */
-NODISCARD enum err group_record_parse_offset(struct slice value, struct offset_commit_value *out);
+enum err group_record_parse_offset(struct slice value, struct offset_commit_value *out);
 /* The members come from the arena, whose cap the caller sets with codec_decode_budget(). */
-NODISCARD enum err group_record_parse_metadata(struct slice value, struct arena *arena, struct group_metadata_value *out);
-NODISCARD enum err group_record_parse_consumer(enum group_kind group_kind, enum consumer_record kind, struct slice value,
-                                               struct arena *arena, union consumer_value *out);
+enum err group_record_parse_metadata(struct slice value, struct arena *arena, struct group_metadata_value *out);
+enum err group_record_parse_consumer(enum group_kind group_kind, enum consumer_record kind, struct slice value, struct arena *arena,
+                                     union consumer_value *out);
 
 void group_record_write_offset_key(struct writer *w, struct slice group, struct slice topic, int32_t partition);
 void group_record_write_metadata_key(struct writer *w, struct slice group);
@@ -83,7 +83,7 @@ void group_record_write_metadata(struct writer *w, const struct group_metadata_v
 void group_record_write_consumer_key(struct writer *w, enum group_kind group_kind, enum consumer_record kind, struct slice group,
                                      struct slice name);
 /* ERR_LIMIT: a string or the whole is too long. */
-NODISCARD enum err group_record_write_consumer(struct writer *w, enum group_kind group_kind, enum consumer_record kind,
-                                               const union consumer_value *value);
+enum err group_record_write_consumer(struct writer *w, enum group_kind group_kind, enum consumer_record kind,
+                                     const union consumer_value *value);
 
 #endif

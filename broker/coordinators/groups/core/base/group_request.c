@@ -58,7 +58,7 @@ static void fill_commit(struct group_request *request, enum kafka_error error)
         to->partitions_count = from->partitions_count;
         for (int32_t k = 0; k < from->partitions_count; k++) {
             to->partitions[k].partition_index = from->partitions[k].partition_index;
-            to->partitions[k].error_code = (int16_t)error;
+            to->partitions[k].error_code = error;
         }
     }
 }
@@ -68,7 +68,7 @@ static void fail_commit(struct group_request *request, enum kafka_error error)
     struct offset_commit_response *out = &request->out.commit;
     if (!out->topics) fill_commit(request, error);
     for (int32_t i = 0; i < out->topics_count; i++)
-        for (int32_t k = 0; k < out->topics[i].partitions_count; k++) out->topics[i].partitions[k].error_code = (int16_t)error;
+        for (int32_t k = 0; k < out->topics[i].partitions_count; k++) out->topics[i].partitions[k].error_code = error;
 }
 
 /* From version 2 on the answer has one error for the group; before, each partition has it. */
@@ -77,7 +77,7 @@ static void fail_fetch(struct group_request *request, enum kafka_error error)
     const struct offset_fetch_request_groups *in = request->in.fetch;
     struct offset_fetch_response_groups *out = &request->out.fetch;
     out->group_id = request->group_id;
-    out->error_code = (int16_t)error;
+    out->error_code = error;
     if (request->version >= 2 || in->topics_count < 0) return;
     out->topics = CODEC_NEW(&request->arena, offset_fetch_response_groups_topics, (size_t)in->topics_count);
     out->topics_count = in->topics_count;
@@ -92,7 +92,7 @@ static void fail_fetch(struct group_request *request, enum kafka_error error)
             partition->partition_index = from->partition_indexes[k];
             partition->committed_offset = -1;
             partition->metadata = SLICE_LITERAL("");
-            partition->error_code = (int16_t)error;
+            partition->error_code = error;
         }
     }
 }
@@ -102,22 +102,22 @@ void group_request_fail(struct group_request *request, enum kafka_error error)
     ASSERT(error != KAFKA_NONE || request->type == GROUP_OFFSET_COMMIT);
     switch (request->type) {
     case GROUP_JOIN:
-        request->out.join.error_code = (int16_t)error;
+        request->out.join.error_code = error;
         request->out.join.protocol_name = request->version < NULL_PROTOCOL_FROM ? SLICE_LITERAL("") : SLICE_NULL;
         break;
-    case GROUP_SYNC: request->out.sync.error_code = (int16_t)error; break;
-    case GROUP_HEARTBEAT: request->out.heartbeat.error_code = (int16_t)error; break;
-    case GROUP_LEAVE: request->out.leave.error_code = (int16_t)error; break;
+    case GROUP_SYNC: request->out.sync.error_code = error; break;
+    case GROUP_HEARTBEAT: request->out.heartbeat.error_code = error; break;
+    case GROUP_LEAVE: request->out.leave.error_code = error; break;
     case GROUP_OFFSET_COMMIT: fail_commit(request, error); break;
     case GROUP_OFFSET_FETCH: fail_fetch(request, error); break;
-    case GROUP_OFFSET_DELETE: request->out.offset_delete = (struct offset_delete_response){.error_code = (int16_t)error}; break;
+    case GROUP_OFFSET_DELETE: request->out.offset_delete = (struct offset_delete_response){.error_code = error}; break;
     case GROUP_SHARE_REPORT: request->out.share_report = error; break;
     case GROUP_DELETE: request->out.deleted = error; break;
-    case GROUP_CONSUMER_HEARTBEAT: request->out.consumer_heartbeat.error_code = (int16_t)error; break;
-    case GROUP_SHARE_HEARTBEAT: request->out.share_heartbeat.error_code = (int16_t)error; break;
-    case GROUP_SHARE_ALTER: request->out.share_alter.error_code = (int16_t)error; break;
-    case GROUP_SHARE_ERASE: request->out.share_erase.error_code = (int16_t)error; break;
-    case GROUP_STREAMS_HEARTBEAT: request->out.streams_heartbeat.error_code = (int16_t)error; break;
+    case GROUP_CONSUMER_HEARTBEAT: request->out.consumer_heartbeat.error_code = error; break;
+    case GROUP_SHARE_HEARTBEAT: request->out.share_heartbeat.error_code = error; break;
+    case GROUP_SHARE_ALTER: request->out.share_alter.error_code = error; break;
+    case GROUP_SHARE_ERASE: request->out.share_erase.error_code = error; break;
+    case GROUP_STREAMS_HEARTBEAT: request->out.streams_heartbeat.error_code = error; break;
     case GROUP_REBALANCE:
     case GROUP_EVICT: request->out.forced.error = error; break;
     }

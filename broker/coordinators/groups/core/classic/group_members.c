@@ -78,7 +78,7 @@ static enum kafka_error heartbeat(struct group_shard *shard, struct group *group
 void on_heartbeat(struct group_shard *shard, struct group *group, struct group_request *request)
 {
     enum kafka_error error = heartbeat(shard, group, request->in.heartbeat);
-    request->out.heartbeat.error_code = (int16_t)(request->is_unsure ? KAFKA_NOT_COORDINATOR : error);
+    request->out.heartbeat.error_code = request->is_unsure ? KAFKA_NOT_COORDINATOR : error;
     request_complete(shard, request);
 }
 
@@ -119,7 +119,7 @@ static enum kafka_error leave_member_all(struct group_shard *shard, struct group
         has_left |= error == KAFKA_NONE;
         out[i].member_id = leavers[i].member_id;
         out[i].group_instance_id = leavers[i].group_instance_id;
-        out[i].error_code = (int16_t)error;
+        out[i].error_code = error;
     }
     if (has_left) {
         if (group->state != GROUP_EMPTY) rebalance_prepare_or_complete(shard, group);
@@ -139,7 +139,7 @@ void on_leave(struct group_shard *shard, struct group *group, struct group_reque
     out->members_count = count;
     enum kafka_error error = leave_member_all(shard, group, is_batch ? in->members : &only, count, out->members);
     if (!is_batch) { /* one member: its error is that of the whole answer */
-        out->error_code = (int16_t)error;
+        out->error_code = error;
         out->members = NULL;
         out->members_count = 0;
     }

@@ -220,7 +220,7 @@ static enum kafka_error leave_consumer_group(struct group_shard *shard, struct g
     for (int32_t i = 0; i < out->members_count; i++) {
         out->members[i].member_id = in->members[i].member_id;
         out->members[i].group_instance_id = in->members[i].group_instance_id;
-        out->members[i].error_code = (int16_t)remove_named_member(shard, group, in->members[i].member_id, in->members[i].group_instance_id);
+        out->members[i].error_code = remove_named_member(shard, group, in->members[i].member_id, in->members[i].group_instance_id);
     }
     if (group_size(group) < size) consumer_members_removed(shard, group);
     return error;
