@@ -21,6 +21,8 @@ struct arena {
 
 void arena_init(struct arena *arena, size_t cap);
 void arena_deinit(struct arena *arena);
+/* Declares an arena that is released when its block ends. */
+#define LOCAL_ARENA(name, cap_bytes) [[gnu::cleanup(arena_deinit)]] struct arena name = {.cap = (cap_bytes)}
 /* arena_rewind() frees everything that was allocated after the mark. Marks nest. */
 struct arena_mark arena_mark(const struct arena *arena);
 void arena_rewind(struct arena *arena, struct arena_mark mark);

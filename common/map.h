@@ -27,6 +27,8 @@ struct map {
 void map_init(struct map *map, uint64_t seed);
 /* Frees the table, not the values. */
 void map_deinit(struct map *map);
+/* Declares a map whose table is freed when its block ends. */
+#define LOCAL_MAP(name, hash_seed) [[gnu::cleanup(map_deinit)]] struct map name = {.seed = (hash_seed)}
 static inline uint32_t map_count(const struct map *map) { return map->live; }
 /* NULL when absent. */
 void *map_get(const struct map *map, struct slice key);

@@ -128,10 +128,8 @@ static struct slice key_of_sample(struct arena *arena, const struct metric_sampl
 
 void metrics_merge_one(struct metrics *into, const struct metrics *from, enum metric_id id)
 {
-    struct arena keys;
-    struct map known;
-    arena_init(&keys, SIZE_MAX);
-    map_init(&known, (uint64_t)from->now_us);
+    LOCAL_ARENA(keys, SIZE_MAX);
+    LOCAL_MAP(known, (uint64_t)from->now_us);
     for (struct metric_sample *ours = into->series[id].first; ours; ours = ours->next) map_put(&known, key_of_sample(&keys, ours), ours);
     for (const struct metric_sample *theirs = from->series[id].first; theirs; theirs = theirs->next) {
         struct metric_sample *ours = map_get(&known, key_of_sample(&keys, theirs));
@@ -144,8 +142,6 @@ void metrics_merge_one(struct metrics *into, const struct metrics *from, enum me
         else
             metrics_put_labelled(into, id, theirs->labels, theirs->value);
     }
-    map_deinit(&known);
-    arena_deinit(&keys);
 }
 
 void metrics_merge(struct metrics *into, const struct metrics *from)

@@ -7,7 +7,9 @@
 #define CAPACITY_MIN 128u
 #define SPARE_MAX    4096u /* unused memory that may stay in a taken buffer, since a log may keep it for long */
 
-void writer_init(struct writer *w, size_t capacity_hint) { w->buf = capacity_hint ? buf_create(capacity_hint) : NULL; }
+struct writer writer_make(size_t capacity_hint) { return (struct writer){capacity_hint ? buf_create(capacity_hint) : NULL}; }
+
+void writer_init(struct writer *w, size_t capacity_hint) { *w = writer_make(capacity_hint); }
 
 void writer_deinit(struct writer *w)
 {

@@ -9,8 +9,11 @@ struct writer {
     struct buf *buf; /* NULL before the first byte */
 };
 
+struct writer writer_make(size_t capacity_hint);
 void writer_init(struct writer *w, size_t capacity_hint);
 void writer_deinit(struct writer *w);
+/* Declares a writer that is released when its block ends. */
+#define LOCAL_WRITER(name, capacity_hint) [[gnu::cleanup(writer_deinit)]] struct writer name = writer_make(capacity_hint)
 /* Hands the bytes over (one reference) and leaves the writer empty; never NULL. */
 struct buf *writer_take(struct writer *w);
 /* Adds n bytes, which the caller fills before the next call. */

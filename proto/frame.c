@@ -13,12 +13,10 @@ enum err frame_parse_request(struct slice frame, struct frame_request *out)
     struct reader peek = reader_make(frame), r = peek;
     *out = (struct frame_request){.api_key = reader_i16(&peek), .api_version = reader_i16(&peek)};
     if (!reader_ok(&peek) || out->api_version < 0) return ERR_CORRUPT;
-    struct arena none;
-    arena_init(&none, 0);
+    LOCAL_ARENA(none, 0);
     struct request_header header;
     int16_t header_version = api_request_header_version(out->api_key, out->api_version);
     enum err err = codec_decode(KMSG_REQUEST_HEADER, header_version, &r, &none, &header);
-    arena_deinit(&none);
     if (err) return ERR_CORRUPT;
     out->correlation_id = header.correlation_id;
     out->client_id = header.client_id;
@@ -29,11 +27,9 @@ enum err frame_parse_request(struct slice frame, struct frame_request *out)
 enum err frame_parse_response(struct slice frame, int16_t api_key, int16_t api_version, int32_t *correlation_id, struct slice *body)
 {
     struct reader r = reader_make(frame);
-    struct arena none;
-    arena_init(&none, 0);
+    LOCAL_ARENA(none, 0);
     struct response_header header;
     enum err err = codec_decode(KMSG_RESPONSE_HEADER, api_response_header_version(api_key, api_version), &r, &none, &header);
-    arena_deinit(&none);
     if (err) return ERR_CORRUPT;
     *correlation_id = header.correlation_id;
     *body = slice_make(r.p, r.left);

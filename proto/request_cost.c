@@ -111,15 +111,13 @@ static uint64_t hash_entry_name(uint64_t seed, const struct schema_op *list, con
 static bool list_has_repeats(uint64_t seed, const struct schema_op *list, const uint8_t *entries, size_t count)
 {
     uint64_t *names = mem_calloc(count, sizeof *names);
-    struct map seen;
     size_t i = 0;
-    map_init(&seen, seed);
+    LOCAL_MAP(seen, seed);
     for (; i < count; i++) {
         names[i] = hash_entry_name(seed, list, entries + i * op_element_size(list));
         if (map_get(&seen, MAP_KEY(&names[i]))) break;
         map_put(&seen, MAP_KEY(&names[i]), names);
     }
-    map_deinit(&seen);
     mem_free(names);
     return i < count;
 }
@@ -197,11 +195,8 @@ static bool write_cost_refusal(const struct request_cost *cost, struct slice bod
 bool request_refuse_cost(const struct request_cost *cost, struct slice body, struct budget_watch *watch, const char *principal,
                          const char *address, struct writer *response)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct slice text = explain_cost(cost, &arena);
     budget_reached(watch, cost->budget, "%.200s at %s is refused. %.*s", principal, address, SLICE_ARG(text));
-    bool is_written = !slice_is_null(body) && write_cost_refusal(cost, body, text, &arena, response);
-    arena_deinit(&arena);
-    return is_written;
+    return !slice_is_null(body) && write_cost_refusal(cost, body, text, &arena, response);
 }

@@ -220,11 +220,8 @@ int command_completion(int argc, char **argv)
                                              "fish >~/.config/fish/conf.d/skiff.fish"};
     int status = CLI_OK;
     if (argc > 3 && strcmp(argv[1], "candidates") == 0) {
-        struct arena arena;
-        arena_init(&arena, ARENA_BYTES_MAX);
-        status = complete_last_word(&(struct typed_line){.arena = &arena, .words = argv + 2, .count = argc - 2});
-        arena_deinit(&arena);
-        return status;
+        LOCAL_ARENA(arena, ARENA_BYTES_MAX);
+        return complete_last_word(&(struct typed_line){.arena = &arena, .words = argv + 2, .count = argc - 2});
     }
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (cli_has(&command, "bash"))

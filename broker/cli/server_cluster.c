@@ -204,10 +204,9 @@ static void print_cluster_addresses(struct supervisor *supervisor)
 
 static void print_cluster_warnings(struct local_cluster *cluster)
 {
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     local_cluster_list_warnings(cluster, &text);
     (void)fprintf(stderr, "%.*s", SLICE_ARG(writer_slice(&text)));
-    writer_deinit(&text);
 }
 
 /* People kill nodes to watch a failover, so the cluster goes on while it has one. */

@@ -28,8 +28,7 @@ static bool knows_more_partitions(struct client *client, int32_t first, const st
 static int32_t count_agreeing_brokers(struct client *client, struct slice topic, const struct metadata_response *metadata)
 {
     int32_t first = client->last_node, answered = 1;
-    struct map known;
-    map_init(&known, env_random64(client_env(client)));
+    LOCAL_MAP(known, env_random64(client_env(client)));
     CODEC_EACH (told, metadata, topics)
         if (!map_get(&known, told->name)) map_put(&known, told->name, told);
     for (size_t i = 0; answered > 0 && i < client->node_count; i++) {
@@ -39,7 +38,6 @@ static int32_t count_agreeing_brokers(struct client *client, struct slice topic,
         if (other) answered = knows_more_partitions(client, first, other, &known) ? -1 : answered + 1;
         arena_rewind(client_arena(client), mark);
     }
-    map_deinit(&known);
     return answered;
 }
 

@@ -278,13 +278,12 @@ const char *credentials_read_file(const char *path, struct slice folders, const 
     struct identity identity = {.texts = arena, .reader = &regular_file_reader};
     struct properties reader;
     struct slice text;
-    struct map values;
     if (folders.n > 0) path = providers_resolve_below(identity.reader, folders, path, arena);
     if (!path) return "there is no such file below link.allowed.paths";
     const char *wrong = identity.reader->read(path, arena, &text);
     /* cppcheck-suppress returnDanglingLifetime ; The message is in the arena, not in `text`. */
     if (wrong) return wrong;
-    map_init(&values, 0);
+    LOCAL_MAP(values, 0);
     properties_begin(&reader, text);
     for (struct property line; properties_next(&reader, arena, &line);) {
         struct slice *value = arena_alloc(arena, sizeof *value);
@@ -296,7 +295,6 @@ const char *credentials_read_file(const char *path, struct slice folders, const 
         if (!wrong) wrong = providers_fill(&(struct providers){identity.reader, find_in_link_file, .user = &values}, arena, value);
     if (!wrong) wrong = take_client_settings(&(struct client_settings){find_in_link_file, &values, &identity}, "a link");
     if (!wrong && identity.now.is_for_msk) wrong = renew_token_for(&identity, host);
-    map_deinit(&values);
     *out = identity.now;
     return wrong;
 }

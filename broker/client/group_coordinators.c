@@ -76,12 +76,10 @@ static struct describe_groups_response_members as_classic_member(struct arena *a
                                                   .group_instance_id = from->instance_id,
                                                   .client_id = from->client_id,
                                                   .client_host = from->client_host};
-    struct writer w;
-    writer_init(&w, 128);
+    LOCAL_WRITER(w, 128);
     writer_i16(&w, 0);
     if (codec_encode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, 0, group_convert_assignment(arena, &from->assignment), &w) == ERR_OK)
         to.member_assignment = arena_copy(arena, writer_slice(&w));
-    writer_deinit(&w);
     return to;
 }
 

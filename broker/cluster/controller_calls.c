@@ -103,8 +103,7 @@ static void on_alteration_answer(struct controller_rpc *rpc, const void *message
 
 static void send_proposals(struct controller_channel *cc)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__AlterPartitionRequest request;
     skiff__alter_partition_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -122,7 +121,6 @@ static void send_proposals(struct controller_channel *cc)
     }
     controller_send(cc, &cc->alteration, PRIVATE_API_ALTER_PARTITION, &request.base, &skiff__alter_partition_response__descriptor,
                     on_alteration_answer);
-    arena_deinit(&arena);
 }
 
 void controller_channel_alter_partition(struct controller_channel *cc, struct alter_partition *item)
@@ -229,8 +227,7 @@ static void on_forward_answer(struct channel_call *call, enum err err, struct bu
         repeat_forward(forward, now_us);
         return;
     }
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(body.n));
+    LOCAL_ARENA(arena, pb_unpack_budget(body.n));
     const Skiff__ForwardResponse *response = pb_unpack(&skiff__forward_response__descriptor, body, &arena);
     int32_t error = response && response->outcome ? response->outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     channel_note_error_code(forward->owner->forward_channel, error);
@@ -245,7 +242,6 @@ static void on_forward_answer(struct channel_call *call, enum err err, struct bu
         forward->done(forward, KAFKA_NONE, copy, buf_slice(copy), now_us);
         buf_unref(copy);
     }
-    arena_deinit(&arena);
 }
 
 static Skiff__ResolvedTopic **list_resolved(const struct forward *forward, struct arena *arena)
@@ -277,8 +273,7 @@ static void name_forwarded_client(const struct access *client, struct arena *are
 
 static struct buf *encode_forward(struct controller_channel *cc, const struct forward *forward)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__ForwardRequest request;
     skiff__forward_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -289,9 +284,7 @@ static struct buf *encode_forward(struct controller_channel *cc, const struct fo
     request.body = pb_lend_bytes(forward->body);
     request.resolved = list_resolved(forward, &arena);
     request.n_resolved = forward->resolved_count;
-    struct buf *encoded = pb_pack(&request.base);
-    arena_deinit(&arena);
-    return encoded;
+    return pb_pack(&request.base);
 }
 
 void controller_channel_forward(struct controller_channel *cc, struct forward *forward)

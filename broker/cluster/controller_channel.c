@@ -255,8 +255,7 @@ Skiff__PartitionList **controller_partition_lists(struct arena *arena, const str
 
 static void send_registration(struct controller_channel *cc)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__RegisterBrokerRequest request;
     skiff__register_broker_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -279,7 +278,6 @@ static void send_registration(struct controller_channel *cc)
     request.n_features = FEATURE_COUNT;
     controller_send(cc, &cc->registration, PRIVATE_API_REGISTER_BROKER, &request.base, &skiff__register_broker_response__descriptor,
                     on_registration_answer);
-    arena_deinit(&arena);
 }
 
 static bool may_register(const struct controller_channel *cc)
@@ -396,8 +394,7 @@ static Skiff__HealthReport **list_unhealthy(struct arena *arena, const struct he
 
 static void send_controller_heartbeat(struct controller_channel *cc, int64_t now_us)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__BrokerHeartbeatRequest request;
     skiff__broker_heartbeat_request__init(&request);
     Skiff__Sender sender = controller_sender(cc);
@@ -421,7 +418,6 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     cc->next_heartbeat_us = now_us + cc->options.heartbeat_interval_ms * 1000;
     controller_send(cc, &cc->heartbeat, PRIVATE_API_BROKER_HEARTBEAT, &request.base, &skiff__broker_heartbeat_response__descriptor,
                     on_heartbeat_answer);
-    arena_deinit(&arena);
 }
 
 /* ---- the connection ---- */

@@ -61,11 +61,9 @@ static void complete_local_call(struct local_call *local, int64_t now_us)
 {
     struct peer_call *call = local->caller;
     struct buf *answer = local->stand_in.answer ? buf_ref(local->stand_in.answer) : NULL;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     local_call_cancel(local);
     call->done(call, answer ? decode_local_response(call, answer, &arena) : NULL, now_us);
-    arena_deinit(&arena);
     buf_unref(answer);
 }
 

@@ -75,13 +75,10 @@ static int64_t alter_timeout_ms(const struct call *call)
 /* `passed` is the request without the resources that are refused here. */
 static enum request_progress forward_passed(struct call *call, struct alteration *a, const void *passed, forward_answer_fn *answer)
 {
-    struct writer w;
-    writer_init(&w, call->body.n);
+    LOCAL_WRITER(w, call->body.n);
     enum err err = codec_encode(api_request(call->api_key), call->api_version, passed, &w);
     ASSERT(err == ERR_OK); /* the client sent it in this version */
-    enum request_progress progress = forward_part(call, a->message, alter_timeout_ms(call), writer_slice(&w), answer, a);
-    writer_deinit(&w);
-    return progress;
+    return forward_part(call, a->message, alter_timeout_ms(call), writer_slice(&w), answer, a);
 }
 
 static bool decode_told(struct call *call, struct slice told, void *response)

@@ -79,21 +79,17 @@ static bool answer_unserved(struct request_cost cost, const struct request *requ
 static enum request_progress refuse_unserved(struct dispatch *dispatch, struct request *request, const char *what)
 {
     struct frame_request frame;
-    struct arena arena;
-    struct writer answer;
     bool is_readable =
         refusal_is_possible(request->api_key, request->api_version) && frame_parse_request(buf_slice(request->frame), &frame) == ERR_OK;
     if (!is_readable) return refuse_request(dispatch, request, what);
-    arena_init(&arena, SIZE_MAX);
-    writer_init(&answer, 64);
+    LOCAL_ARENA(arena, SIZE_MAX);
+    LOCAL_WRITER(answer, 64);
     if (answer_unserved(cost_of_request(dispatch, request), request, frame.body, &arena, &answer)) {
         dispatch->refused_count++;
         request_respond_buf(request, writer_take(&answer));
     } else {
         (void)refuse_request(dispatch, request, what);
     }
-    writer_deinit(&answer);
-    arena_deinit(&arena);
     return REQUEST_DONE;
 }
 

@@ -175,9 +175,6 @@ enum request_progress fault_admin_serve(struct dispatch *dispatch, struct reques
     if (request->body.n > REQUEST_BYTES_MAX)
         return fault_admin_refuse(request, KAFKA_INVALID_REQUEST, "the request has %zu bytes, and %d are allowed: use shorter names",
                                   request->body.n, REQUEST_BYTES_MAX);
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(request->body.n));
-    enum request_progress progress = route_fault_request(dispatch, request, &arena);
-    arena_deinit(&arena);
-    return progress;
+    LOCAL_ARENA(arena, pb_unpack_budget(request->body.n));
+    return route_fault_request(dispatch, request, &arena);
 }

@@ -14,11 +14,10 @@ bool fault_watch_prepare_refusal(struct call *call)
     enum fault_effect effect = call->fault->effect;
     if (effect != EFFECT_REQUEST_ERROR && (effect != EFFECT_ERROR_AFTER || call->api_key == API_PRODUCE)) return true;
     const void *response = call_make_refusal(call, call->watch->request.message, call->fault->error);
-    struct writer w = {0};
+    LOCAL_WRITER(w, 0);
     if (api_response_header_version(call->api_key, call->api_version) > 0) writer_u8(&w, 0);
     bool is_encoded = response && codec_encode_answer(call->api_key, call->api_version, response, &w) == ERR_OK;
     if (is_encoded) call->fault_refusal = arena_copy(&call->arena, writer_slice(&w));
-    writer_deinit(&w);
     return is_encoded;
 }
 

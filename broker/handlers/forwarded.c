@@ -181,13 +181,10 @@ static void answer_in_old_version(struct call *call, void *, struct slice body)
 enum request_progress forward_call(struct call *call, const void *message, int64_t timeout_ms)
 {
     if (version_for_controller(call) == call->api_version) return forward_part(call, message, timeout_ms, call->body, NULL, NULL);
-    struct writer w;
-    writer_init(&w, call->body.n);
+    LOCAL_WRITER(w, call->body.n);
     enum err err = codec_encode(api_request(call->api_key), version_for_controller(call), message, &w);
     ASSERT(err == ERR_OK); /* the later version has all fields of the client's */
-    enum request_progress progress = forward_part(call, message, timeout_ms, writer_slice(&w), answer_in_old_version, NULL);
-    writer_deinit(&w);
-    return progress;
+    return forward_part(call, message, timeout_ms, writer_slice(&w), answer_in_old_version, NULL);
 }
 
 enum request_progress handle_forwarded(struct call *call, const void *message)

@@ -278,16 +278,14 @@ static void answer_group_delete(struct group_fan *fan)
 /* Takes each name once: a second deletion would fail, because the group is gone. */
 static size_t take_distinct(const struct call *call, const struct delete_groups_request *request, struct slice *names)
 {
-    struct map seen;
     size_t count = 0;
-    map_init(&seen, image_seed(call_image(call)));
+    LOCAL_MAP(seen, image_seed(call_image(call)));
     for (int32_t i = 0; i < request->groups_names_count; i++) {
         struct slice name = request->groups_names[i];
         if (map_get(&seen, name)) continue;
         names[count++] = name;
         map_put(&seen, name, names);
     }
-    map_deinit(&seen);
     return count;
 }
 

@@ -135,11 +135,9 @@ enum request_progress handle_link_query(struct call *call, const void *message)
         return respond_to_link_query(call, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                                      is_change ? "not authorized to Alter the cluster" : "not authorized to Describe the cluster", NULL);
     if (query->relay) return relay_to_source(call, query->relay);
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__LinkAnswer *answer = links_answer(call->dispatch->links, query, &arena);
     if (query->is_urgent && call->api_key == API_DESCRIBE_CLUSTER) show_losses_as_stuck(call->dispatch->image, answer, &arena);
     (void)respond_to_link_query(call, KAFKA_NONE, NULL, answer);
-    arena_deinit(&arena);
     return REQUEST_DONE;
 }

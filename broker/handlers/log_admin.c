@@ -176,8 +176,7 @@ static struct wanted want_all(struct call *call)
 static struct wanted want_named(struct call *call, const struct describe_log_dirs_request *request)
 {
     struct wanted wanted = {.items = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *wanted.items)};
-    struct map seen;
-    map_init(&seen, image_seed(call_image(call)));
+    LOCAL_MAP(seen, image_seed(call_image(call)));
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct describe_log_dirs_request_topics *asked = &request->topics[t];
         const struct image_topic *topic = image_topic_by_name(call_image(call), asked->topic);
@@ -191,7 +190,6 @@ static struct wanted want_named(struct call *call, const struct describe_log_dir
         for (int32_t i = 0; i < asked->partitions_count; i++)
             if (asked->partitions[i] >= 0 && asked->partitions[i] < topic->partition_count) item->partitions[asked->partitions[i]] = true;
     }
-    map_deinit(&seen);
     return wanted;
 }
 

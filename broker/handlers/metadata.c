@@ -124,8 +124,7 @@ static bool is_told(struct map *told, const struct image_topic *topic, const str
 static void add_wanted_topics(struct call *call, const struct metadata_request *request, struct metadata_response *response)
 {
     const struct image *image = call_image(call);
-    struct map told;
-    map_init(&told, image_seed(call_image(call)));
+    LOCAL_MAP(told, image_seed(call_image(call)));
     response->topics = arena_calloc(&call->arena, (size_t)request->topics_count, sizeof *response->topics);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct metadata_request_topics *wanted = &request->topics[i];
@@ -144,7 +143,6 @@ static void add_wanted_topics(struct call *call, const struct metadata_request *
             fill_refused_topic(call, request, wanted,
                                is_denied ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error_of_missing_topic(call, request, wanted), out);
     }
-    map_deinit(&told);
 }
 
 static void answer_metadata(struct call *call, const void *message)
@@ -169,16 +167,14 @@ static void answer_metadata(struct call *call, const void *message)
 static void each_metadata_leader(const struct call *call, const void *message, leader_visit_fn *visit, void *context)
 {
     const struct metadata_request *request = message;
-    struct map visited;
     bool is_done = false;
-    map_init(&visited, image_seed(call_image(call)));
+    LOCAL_MAP(visited, image_seed(call_image(call)));
     for (int32_t i = 0; !is_done && i < request->topics_count; i++) {
         const struct image_topic *topic = find_metadata_topic(call_image(call), &request->topics[i]);
         if (!topic || is_told(&visited, topic, &request->topics[i]) || !call_may_see(call, slice_make(topic->name, topic->name_size)))
             continue;
         for (int32_t p = 0; !is_done && p < topic->partition_count; p++) is_done = visit(context, topic->partitions[p].leader);
     }
-    map_deinit(&visited);
 }
 
 static const struct leader_question WHO_LEADS = {each_metadata_leader, answer_metadata, 0};

@@ -217,14 +217,14 @@ static enum request_progress send_offset_fetch(struct call *call, const struct o
     bool is_single = call->api_version < GROUPS_FROM;
     if (!is_single && request->groups_count > GROUPS_PER_REQUEST_MAX) return call_refuse_entries(call, GROUPS_PER_REQUEST_MAX);
     size_t count = is_single ? 1 : (size_t)request->groups_count;
-    struct map told; /* groups that were asked for all their topics: only once each, because the answer may be large */
     struct fetch_context *context = arena_alloc(&call->arena, sizeof *context);
     struct group_fan *fan = group_fan_create(call, count, answer_fetch);
     context->groups = is_single ? old_groups(call, request) : request->groups;
     context->known = arena_calloc(&call->arena, count, sizeof *context->known);
     context->refusals = arena_calloc(&call->arena, count, sizeof *context->refusals);
     fan->context = context;
-    map_init(&told, image_seed(call_image(call)));
+    LOCAL_MAP(told, image_seed(call_image(
+                        call))); /* groups that were asked for all their topics: only once each, because the answer may be large */
     for (size_t i = 0; i < count; i++) {
         bool wants_all = context->groups[i].topics_count < 0;
         enum kafka_error *refusal = &context->refusals[i].of_group;
@@ -239,7 +239,6 @@ static enum request_progress send_offset_fetch(struct call *call, const struct o
         ask->require_stable = request->require_stable;
         ask->wants_origin = request->skiff_wants_origin;
     }
-    map_deinit(&told);
     return group_fan_send(fan);
 }
 

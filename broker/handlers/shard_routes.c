@@ -245,9 +245,8 @@ static int compare_stored_logs(const void *left, const void *right)
 static void merge_log_dir(struct call *call, struct describe_log_dirs_response_results *into,
                           const struct describe_log_dirs_response_results *from)
 {
-    struct map by_name;
     int32_t kept = into->topics_count;
-    map_init(&by_name, image_seed(call_image(call)));
+    LOCAL_MAP(by_name, image_seed(call_image(call)));
     APPEND_LIST(call, into->topics, from->topics);
     for (int32_t t = 0; t < kept; t++) map_put(&by_name, into->topics[t].name, &into->topics[t]);
     for (int32_t t = 0; t < from->topics_count; t++) {
@@ -260,7 +259,6 @@ static void merge_log_dir(struct call *call, struct describe_log_dirs_response_r
         qsort(known->partitions, (size_t)known->partitions_count, sizeof *known->partitions, compare_stored_logs);
     }
     into->topics_count = kept;
-    map_deinit(&by_name);
 }
 
 /* A directory counts as failed as soon as one shard has found that. */

@@ -91,8 +91,7 @@ static const struct share_part **share_parts_by_topic(struct share_exchange *x, 
     };
     struct arena *arena = &x->call->arena;
     const struct share_part **sorted = arena_calloc(arena, x->share.part_count, sizeof(struct share_part *));
-    struct map topics;
-    map_init(&topics, image_seed(call_image(x->call)));
+    LOCAL_MAP(topics, image_seed(call_image(x->call)));
     for (size_t i = 0; i < x->share.part_count; i++) {
         const struct share_part *part = &x->share.parts[i];
         x->must_tell[i] |= part->bytes > 0 || part->error;
@@ -109,7 +108,6 @@ static const struct share_part **share_parts_by_topic(struct share_exchange *x, 
     for (size_t i = 0; i < x->share.part_count; i++)
         if (x->must_tell[i])
             sorted[((struct topic_parts *)map_get(&topics, MAP_KEY(&x->share.parts[i].target.topic_id)))->next++] = &x->share.parts[i];
-    map_deinit(&topics);
     return sorted;
 }
 

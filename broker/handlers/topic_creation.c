@@ -76,9 +76,8 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
 {
     struct topic_creation *creation = forward->user;
     struct create_topics_response response;
-    struct arena arena;
     struct slice reason = SLICE_NULL;
-    arena_init(&arena, codec_decode_budget(body.n));
+    LOCAL_ARENA(arena, codec_decode_budget(body.n));
     if (!error && !codec_decode_exact(KMSG_CREATE_TOPICS_RESPONSE, CREATE_TOPICS_VERSION, body, &arena, &response) &&
         response.topics_count == 1) {
         error = (enum kafka_error)response.topics[0].error_code;
@@ -89,7 +88,6 @@ static void on_created(struct forward *forward, enum kafka_error error, struct b
         log_line_limited(env_logger(creation->dispatch->env), &creation->dispatch->creation_log, now_us, "topics that could not be created",
                          "handlers", "topic %.*s was asked for and could not be created: %s", (int)creation->name_size, creation->name,
                          kafka_error_name(error));
-    arena_deinit(&arena);
     creation_destroy(creation);
 }
 

@@ -20,7 +20,7 @@ static struct digest sign_catalog_claims(const struct site_node *node, const str
 
 struct slice catalog_token_write(const struct site_node *node, const struct console_user *user, int64_t now_s, struct arena *arena)
 {
-    struct writer w = {0};
+    LOCAL_WRITER(w, 0);
     writer_i64(&w, now_s + CATALOG_TOKEN_LIFETIME_S);
     writer_u8(&w, (uint8_t)user->mechanism);
     writer_u8(&w, (uint8_t)user->account.size);
@@ -29,9 +29,7 @@ struct slice catalog_token_write(const struct site_node *node, const struct cons
     writer_bytes(&w, slice_str(user->name));
     struct digest signature = sign_catalog_claims(node, user, writer_slice(&w), arena);
     writer_bytes(&w, digest_slice(&signature));
-    struct slice token = base64_encode(arena, BASE64_URL, writer_slice(&w));
-    writer_deinit(&w);
-    return token;
+    return base64_encode(arena, BASE64_URL, writer_slice(&w));
 }
 
 static bool read_catalog_claims(const struct site_node *node, struct slice bytes, int64_t now_s, struct console_user *user,
@@ -57,12 +55,9 @@ static bool read_catalog_claims(const struct site_node *node, struct slice bytes
 bool catalog_token_read(const struct site_node *node, const struct console_door *door, struct slice token, int64_t now_s,
                         struct console_user *user)
 {
-    struct arena arena;
     if (!door->listener || token.n == 0) return false;
     *user = (struct console_user){
         .listener = door->listener, .method = CONSOLE_PASSWORD, .relies_on_certificate = door->checks_certificate, .is_of_catalog = true};
-    arena_init(&arena, SIZE_MAX);
-    bool is_good = read_catalog_claims(node, base64_decode(&arena, BASE64_URL, token), now_s, user, &arena);
-    arena_deinit(&arena);
-    return is_good;
+    LOCAL_ARENA(arena, SIZE_MAX);
+    return read_catalog_claims(node, base64_decode(&arena, BASE64_URL, token), now_s, user, &arena);
 }

@@ -162,8 +162,7 @@ static const char *encoded_setting(const struct oidc *oidc, struct arena *arena,
 static void put_authorization_request(const struct oidc *oidc, const char *endpoint, const char *redirect_uri,
                                       uint8_t random[2][RANDOM_BYTES], struct json *json)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct slice state = base64_encode(&arena, BASE64_URL, slice_make(random[0], RANDOM_BYTES));
     struct slice verifier = base64_encode(&arena, BASE64_URL, slice_make(random[1], RANDOM_BYTES));
     struct digest challenge = crypto_hash(DIGEST_SHA256, verifier);
@@ -176,18 +175,15 @@ static void put_authorization_request(const struct oidc *oidc, const char *endpo
     json_put_text(json, "state", state);
     json_put_text(json, "verifier", verifier);
     json_end(json);
-    arena_deinit(&arena);
 }
 
 struct login_verdict oidc_begin(struct oidc *oidc, const char *redirect_uri, struct json *json)
 {
     uint8_t random[2][RANDOM_BYTES];
     struct oidc_endpoints endpoints;
-    struct arena arena;
     if (getentropy(random, sizeof random) != 0) return login_refuse(HTTP_UNAVAILABLE, "the system gives this node no random numbers");
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct login_verdict verdict = find_endpoints(oidc, &arena, &endpoints);
-    arena_deinit(&arena);
     if (!*verdict.error) put_authorization_request(oidc, endpoints.authorization, redirect_uri, random, json);
     return verdict;
 }
@@ -233,17 +229,14 @@ static struct login_verdict fetch_token(struct oidc *oidc, struct arena *arena, 
 struct login_verdict oidc_redeem(struct oidc *oidc, const char *redirect_uri, const char *code, const char *verifier,
                                  struct console_user *user)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     user->grant = mem_alloc(sizeof *user->grant);
     user->grant->references = 1;
     pthread_mutex_init(&user->grant->mutex, NULL);
     const char *form =
         ARENA_TEXT(&arena, "grant_type=authorization_code&code=%s&redirect_uri=%s&code_verifier=%s", service_http_encode(&arena, code),
                    service_http_encode(&arena, redirect_uri), service_http_encode(&arena, verifier));
-    struct login_verdict verdict = fetch_token(oidc, &arena, form, user);
-    arena_deinit(&arena);
-    return verdict;
+    return fetch_token(oidc, &arena, form, user);
 }
 
 /* With the grant's mutex. */
@@ -251,12 +244,10 @@ static struct login_verdict refresh_grant(struct oidc *oidc, const struct consol
 {
     struct oidc_grant *grant = user->grant;
     struct console_user renewed = *user;
-    struct arena arena;
     if (!grant->refresh_token) return login_refuse(HTTP_UNAUTHORIZED, "the issuer's token has expired: log in again");
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const char *form = ARENA_TEXT(&arena, "grant_type=refresh_token&refresh_token=%s", service_http_encode(&arena, grant->refresh_token));
     struct login_verdict verdict = fetch_token(oidc, &arena, form, &renewed);
-    arena_deinit(&arena);
     if (!*verdict.error && strcmp(renewed.name, user->name) != 0)
         verdict = login_refuse(HTTP_UNAUTHORIZED, "the issuer's new token is of another user: log in again");
     if (*verdict.error) grant->expiry_ms = 0;

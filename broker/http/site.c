@@ -133,7 +133,7 @@ static void append_to_order(struct visit *visit, struct slice bytes)
 
 static void add_order_parameter(struct visit *visit, struct slice name, struct slice value)
 {
-    struct writer w = {0};
+    LOCAL_WRITER(w, 0);
     if (++visit->order.parameter_count > PAGE_PARAMETERS_MAX) settle_visit(visit, HTTP_BAD_REQUEST, "the request has too many parameters");
     if (!visit->resource && slice_equal_str(name, "name")) visit->resource = mem_strndup((const char *)value.p, value.n);
     if (!visit->source && slice_equal_str(name, "source")) visit->source = mem_strndup((const char *)value.p, value.n);
@@ -142,7 +142,6 @@ static void add_order_parameter(struct visit *visit, struct slice name, struct s
     writer_u32(&w, (uint32_t)value.n);
     writer_bytes(&w, value);
     append_to_order(visit, writer_slice(&w));
-    writer_deinit(&w);
 }
 
 static enum MHD_Result on_query_parameter(void *user, enum MHD_ValueKind, const char *name, size_t name_size, const char *value,
@@ -180,12 +179,11 @@ static struct visit *create_visit(struct site *site, struct MHD_Connection *conn
 
 static void add_table_settings(struct visit *visit)
 {
-    struct writer settings = {0};
+    LOCAL_WRITER(settings, 0);
     table_order_put_node(&settings, visit->site->options.node.config, false);
     visit->order.table_bytes = (uint32_t)writer_size(&settings);
     append_to_order(visit, writer_slice(&settings));
     http_wipe(writer_slice(&settings));
-    writer_deinit(&settings);
 }
 
 static void begin_visit_order(struct visit *visit, struct slice name)
@@ -297,12 +295,10 @@ static enum MHD_Result admit_catalog_visit(struct site *site, struct MHD_Connect
 
 static bool find_visitor_address(const struct site *site, struct MHD_Connection *connection, struct visitor_address *address)
 {
-    struct writer forwarded = {0};
+    LOCAL_WRITER(forwarded, 0);
     http_join_headers(connection, "X-Forwarded-For", &forwarded);
-    bool is_found = visitor_address_find(site->options.node.config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text,
-                                         http_connection_address(connection), writer_slice(&forwarded), address);
-    writer_deinit(&forwarded);
-    return is_found;
+    return visitor_address_find(site->options.node.config->values[CONFIG_ADMIN_HTTP_TRUSTED_PROXIES].text,
+                                http_connection_address(connection), writer_slice(&forwarded), address);
 }
 
 enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection, const char *method, const char *path, void **request)
@@ -442,7 +438,7 @@ static void add_site_name(struct writer *names, const char *name)
 static char *list_site_names(const struct site_options *options)
 {
     char machine[HOST_MAX + 1] = "";
-    struct writer names = {0};
+    LOCAL_WRITER(names, 0);
     if (gethostname(machine, sizeof machine - 1) == 0) add_site_name(&names, machine);
     add_site_name(&names, config_console_port(options->node.config).address);
     add_site_name(&names, config_text(options->node.config, CONFIG_ADMIN_HTTP_HOSTS));
@@ -450,9 +446,7 @@ static char *list_site_names(const struct site_options *options)
         add_site_name(&names, options->node.listeners->items[i].host);
         add_site_name(&names, options->node.listeners->items[i].advertised_host);
     }
-    char *text = mem_strndup((const char *)writer_slice(&names).p, writer_size(&names));
-    writer_deinit(&names);
-    return text;
+    return mem_strndup((const char *)writer_slice(&names).p, writer_size(&names));
 }
 
 static void fill_common_order(struct page_order *order, const struct site_options *options)

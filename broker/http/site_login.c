@@ -48,14 +48,12 @@ static const char *check_login_fields(const struct login_attempt *attempt, const
 
 const char *site_login_read_form(struct login_attempt *attempt, size_t size, struct console_user *user)
 {
-    struct arena arena;
     bool are_good = true;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     for (struct slice form = slice_make(attempt->form, size), name, value; http_form_next(&form, &arena, &name, &value);) {
         are_good &= take_login_field(attempt, user, name, value);
         http_wipe(value);
     }
-    arena_deinit(&arena);
     user->method = attempt->only_begins ? CONSOLE_OIDC : CONSOLE_PASSWORD;
     while (*attempt->method && user->method < CONSOLE_METHOD_COUNT && strcmp(attempt->method, console_method_name(user->method)) != 0)
         user->method++;
@@ -73,8 +71,7 @@ static struct slice credentials_of(const char *authorization, const char *scheme
 /* The grant type does not matter: Iceberg's Java client renews a token by an exchange, for which it sends its credentials again. */
 const char *site_login_read_client(struct login_attempt *attempt, size_t size, const char *authorization, struct console_user *user)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct slice basic = credentials_of(authorization, "Basic"), name = SLICE_NULL, value;
     struct slice both = basic.p ? base64_decode(&arena, BASE64_PADDED, basic) : basic, password = both;
     if (both.p && str_split(&password, ':', &name) && password.p && take_login_field(attempt, user, SLICE_LITERAL("user"), name))
@@ -84,7 +81,6 @@ const char *site_login_read_client(struct login_attempt *attempt, size_t size, c
         if (slice_equal_str(name, "client_id")) (void)take_login_field(attempt, user, SLICE_LITERAL("user"), value);
         if (slice_equal_str(name, "client_secret")) (void)take_login_field(attempt, user, SLICE_LITERAL("password"), value);
     }
-    arena_deinit(&arena);
     user->method = CONSOLE_PASSWORD;
     return *user->name && *user->password ? NULL : "send a Kafka user as client_id, and that user's password as client_secret";
 }

@@ -68,15 +68,13 @@ enum MHD_Result site_send_catalog_token(const struct visit *visit)
 {
     struct writer text = {0};
     struct json json = {.buffer = &text};
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     json_begin_object(&json, NULL);
     json_put_text(&json, "access_token", catalog_token_write(&visit->site->options.node, &visit->user, time(NULL), &arena));
     json_put_text(&json, "token_type", SLICE_LITERAL("bearer"));
     json_put_text(&json, "issued_token_type", SLICE_LITERAL("urn:ietf:params:oauth:token-type:access_token"));
     json_put_number(&json, "expires_in", CATALOG_TOKEN_LIFETIME_S);
     json_end(&json);
-    arena_deinit(&arena);
     return site_send(visit->connection, HTTP_OK, HTTP_JSON, site_json_response(&text));
 }
 

@@ -101,8 +101,7 @@ static void sync_acls(struct link_job *job, const struct acl_scope *scope, enum 
     const struct image *image = job->link->links->options.image;
     uint64_t *hashes = arena_calloc(&job->arena, scope->copied_count, sizeof *hashes);
     Skiff__LinkChange *change = PB_NEW(&job->arena, link_change);
-    struct map seen;
-    map_init(&seen, image_seed(image));
+    LOCAL_MAP(seen, image_seed(image));
     for (const struct acl *acl = scope->copied; acl < scope->copied + scope->copied_count; acl++) {
         const char *wrong = acl_check(acl);
         uint64_t *hash = &hashes[change->n_acls];
@@ -112,7 +111,6 @@ static void sync_acls(struct link_job *job, const struct acl_scope *scope, enum 
         map_put(&seen, MAP_KEY(hash), hash);
         PB_ADD(&job->arena, change, acls, link_acl_message(acl, &job->arena));
     }
-    map_deinit(&seen);
     if (sum_of_hashes(hashes, change->n_acls) == sum_before) return;
     change->action = action;
     change->name = job->link->options->name;

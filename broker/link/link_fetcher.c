@@ -169,8 +169,7 @@ static void pump_link_fetcher(struct link_fetcher *f);
 static void on_link_fetcher_response(struct source_call *call, struct buf *frame, struct slice body)
 {
     struct link_fetcher *f = call->user;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const void *response = codec_decode_response(&arena, call->api_key, call->api_version, body);
     if (!f->connection_serial) f->connection_serial = call->connection_serial;
     *f->problem = '\0';
@@ -182,7 +181,6 @@ static void on_link_fetcher_response(struct source_call *call, struct buf *frame
         take_listed_range(f, response, call == &f->calls[CALL_START]);
     else
         take_epoch_ends(f, response);
-    arena_deinit(&arena);
     pump_link_fetcher(f);
 }
 
@@ -324,12 +322,10 @@ static void pump_link_fetcher(struct link_fetcher *f)
     f->frame = NULL;
     int64_t wait_us =
         source_broker(&f->link->source.view, f->broker_id) ? rate_limit_wait_us(&f->link->throttle, now_us) : retry_pause_us.first;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     int64_t due_us = wait_us > 0 ? now_us + wait_us : request_ranges(f, &arena, now_us);
     if (wait_us == 0 && due_us > 0) request_link_fetch(f, &arena);
     if (!has_pending_call(f) && due_us < INT64_MAX) wake_link_fetcher(f, due_us);
-    arena_deinit(&arena);
 }
 
 static void on_link_fetcher_timer(struct env_timer *timer, int64_t) { pump_link_fetcher(CONTAINER_OF(timer, struct link_fetcher, timer)); }

@@ -231,14 +231,12 @@ void link_tend_partitions(struct link *link)
 {
     Skiff__LinkChange report;
     skiff__link_change__init(&report);
-    struct arena arena;
     int64_t fetching = 0, all = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     MAP_FOR_EACH (&link->topics, struct link_topic, topic) {
         fetching += tend_link_topic(topic, &report, &arena);
         if (!topic->linked->has_ended && !topic->linked->is_paused) all += topic->partition_count;
     }
     if (fetching > 0 && all > 0) link->throttle.rate = (double)link->options->rate * (double)fetching / (double)all;
     if (report.n_topics > 0) send_link_report(link, &report, &arena);
-    arena_deinit(&arena);
 }

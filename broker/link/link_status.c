@@ -182,8 +182,6 @@ static void measure_link(const struct link *link, struct metrics *metrics, struc
 
 void links_measure(const struct links *links, struct metrics *metrics)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     MAP_FOR_EACH (&links->by_name, const struct link, link) measure_link(link, metrics, &arena);
-    arena_deinit(&arena);
 }

@@ -132,8 +132,7 @@ static void read_link_notes(struct links *links)
     const struct image *image = links->options.image;
     const struct image_topic *own = NULL;
     const Skiff__Link *stored = NULL;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     MAP_FOR_EACH (&links->by_name, struct link, link) {
         MAP_FOR_EACH (&link->topics, struct link_topic, topic)
             if (!renew_link_topic(topic)) destroy_link_topic(topic);
@@ -142,7 +141,6 @@ static void read_link_notes(struct links *links)
     }
     for (uint32_t at = 0; (stored = link_next(image, &at, &arena));) (void)find_or_add_link(links, stored->name);
     for (uint32_t at = 0; (own = image_next_topic(image, &at));) add_link_topic(links, own, &arena);
-    arena_deinit(&arena);
 }
 
 /* ---- ticks ---- */

@@ -149,9 +149,8 @@ static void on_own_share_offsets(struct link_job *job, void *context, const void
     struct group_commit *commit = context;
     const struct offset_commit_request all = commit->request;
     enum kafka_error error = response->groups_count == 1 ? response->groups->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
-    struct map starts; /* hash_commit_place() -> the start offset here */
     uint64_t hash = 0;
-    map_init(&starts, 0);
+    LOCAL_MAP(starts, 0); /* hash_commit_place() -> the start offset here */
     for (int32_t t = 0; !error && t < response->groups->topics_count; t++)
         CODEC_EACH (found, &response->groups->topics[t], partitions) {
             struct slice topic = response->groups->topics[t].topic_name;
@@ -170,7 +169,6 @@ static void on_own_share_offsets(struct link_job *job, void *context, const void
             keep_differing_offset(job, commit, topic->name, wanted, here ? *here : -1, hash == commit->group->copied_hash);
             commit->is_ahead |= here && *here > wanted->committed_offset && hash != commit->group->copied_hash;
         }
-    map_deinit(&starts);
     if (error && error != KAFKA_GROUP_ID_NOT_FOUND)
         end_group_commit(job, commit, error);
     else

@@ -99,16 +99,14 @@ static void on_copy_progress(struct link_job *job, void *context, const void *me
 {
     const struct describe_cluster_response *response = message;
     const int32_t *first_of = context; /* the broker, if this is its first shard */
-    struct arena arena;
     if (!link_job_check(job, response->error_code, "a request to another broker here", SLICE_NULL)) return;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const Skiff__LinkAnswer *answer = pb_unpack_in(&arena, &skiff__link_answer__descriptor, response->skiff_link);
     for (size_t t = 0; answer && t < answer->n_topics; t++) {
         const struct image_topic *own = image_topic_by_name(job->link->links->options.image, slice_str(answer->topics[t]->name));
         for (size_t p = 0; own && p < answer->topics[t]->n_partitions; p++) take_copy_progress(job, own, answer->topics[t]->partitions[p]);
     }
     for (uint32_t shard = 1; answer && first_of && shard < answer->shard_count; shard++) request_copy_progress(job, *first_of, shard);
-    arena_deinit(&arena);
 }
 
 static void request_copy_progress(struct link_job *job, int32_t broker_id, uint32_t shard)

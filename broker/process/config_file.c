@@ -172,14 +172,12 @@ static bool look_through(struct config *config, const char *path, struct slice t
     struct reading reading = {.config = config, .path = path, .is_strict = is_strict};
     struct properties properties;
     struct property property;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     properties_begin(&properties, text);
     properties.on_note = on_note;
     properties.user = &reading;
     for (struct arena_mark mark = arena_mark(&arena); properties_next(&properties, &arena, &property); arena_rewind(&arena, mark))
         look_at_property(&reading, &property);
-    arena_deinit(&arena);
     return !reading.is_refused && is_understood(&reading);
 }
 
@@ -281,14 +279,11 @@ static bool override(struct config *config, const char *assignment)
 bool config_file_override(struct config *config, const char *assignment)
 {
     const char *value = strchr(assignment, '=');
-    struct writer text;
     if (value && value[1] == '/') return override(config, assignment); /* the name of a file: its bytes must not change */
-    writer_init(&text, 256);
+    LOCAL_WRITER(text, 256);
     (void)charset_decode(slice_str(assignment), &text);
     writer_u8(&text, 0);
-    bool is_good = override(config, (const char *)writer_slice(&text).p);
-    writer_deinit(&text);
-    return is_good;
+    return override(config, (const char *)writer_slice(&text).p);
 }
 
 /* ---- directories --------------------------------------------------------------------------------------------------- */
@@ -297,7 +292,6 @@ bool config_file_override(struct config *config, const char *assignment)
 static char *canonical(struct slice dir)
 {
     char resolved[PATH_BYTES_MAX] = "", *path = mem_strndup((const char *)dir.p, dir.n);
-    struct writer out;
     struct slice part;
     size_t there = dir.n; /* so much of the path exists */
     while (there > 0 && !realpath(path, resolved)) {
@@ -305,7 +299,7 @@ static char *canonical(struct slice dir)
         }
         path[there] = '\0';
     }
-    writer_init(&out, dir.n + 1);
+    LOCAL_WRITER(out, dir.n + 1);
     writer_bytes(&out, slice_str(there ? resolved : ""));
     for (struct slice rest = slice_make(dir.p + there, dir.n - there); str_split(&rest, '/', &part);) {
         if (part.n == 0 || slice_equal_str(part, ".")) continue;
@@ -314,7 +308,6 @@ static char *canonical(struct slice dir)
     }
     mem_free(path);
     path = mem_strndup((const char *)writer_slice(&out).p, writer_size(&out));
-    writer_deinit(&out);
     return path;
 }
 
@@ -333,9 +326,8 @@ void config_file_unite_dirs(struct config *config)
 {
     enum config_key key = config->values[CONFIG_LOG_DIRS].text.n > 0 ? CONFIG_LOG_DIRS : CONFIG_LOG_DIR;
     struct slice rest = config->values[key].text, dir;
-    struct writer once;
     bool is_repeated = false;
-    writer_init(&once, rest.n + 1);
+    LOCAL_WRITER(once, rest.n + 1);
     while (str_split(&rest, ',', &dir)) {
         char *path = canonical(dir = str_trim(dir));
         bool is_known = dir.n > 0 && is_config_listed(writer_slice(&once), path);
@@ -346,7 +338,6 @@ void config_file_unite_dirs(struct config *config)
         writer_bytes(&once, dir);
     }
     if (is_repeated) config->values[key].text = arena_printf(&config->arena, "%.*s", SLICE_ARG(writer_slice(&once)));
-    writer_deinit(&once);
 }
 
 static const char *doubt_dir(struct slice path)
@@ -369,11 +360,9 @@ static char legacy_byte(struct slice text)
 {
     for (unsigned byte = 0x80; byte < 0x100; byte++) {
         uint8_t one = (uint8_t)byte;
-        struct writer decoded;
-        writer_init(&decoded, 4);
+        LOCAL_WRITER(decoded, 4);
         (void)charset_decode(slice_make(&one, 1), &decoded);
         bool is_same = slice_equal(writer_slice(&decoded), text);
-        writer_deinit(&decoded);
         if (is_same) return (char)one;
     }
     return '?';

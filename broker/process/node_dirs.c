@@ -81,7 +81,6 @@ static void take_formatted_id(struct node_dirs *dirs, struct env *env, const str
 {
     char path[PATH_BYTES_MAX];
     struct log_dir_meta meta;
-    struct writer w;
     (void)snprintf(path, sizeof path, "%.*s", (int)(strlen(dirs->controller) - strlen("/controller")), dirs->controller);
     if (node_dirs_read_meta(env, path, &meta)) {
         dirs->formatted_id = meta.directory_id;
@@ -91,10 +90,9 @@ static void take_formatted_id(struct node_dirs *dirs, struct env *env, const str
     if (is_of_broker || !config_has_role(config, "controller")) return;
     meta = (struct log_dir_meta){.node_id = config_node_id(config), .broker_epoch = -1};
     meta.directory_id = env_random_uuid(env);
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     log_dir_meta_write(&meta, &w);
     if (file_replace_wait(env, path, CHECKPOINT_META, writer_slice(&w)) == ERR_OK) dirs->formatted_id = meta.directory_id;
-    writer_deinit(&w);
 }
 
 /* ---- all of them --------------------------------------------------------------------------------------------------- */

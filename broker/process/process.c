@@ -340,8 +340,7 @@ static void greet_with_json(const struct process *process, const char *host, uin
 {
     const struct config *config = &process->config;
     struct node_addresses node = {.id = config_node_id(config), .pid = getpid()};
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     node.address = join_host_and_port(&arena, "", slice_str(host), port);
     if (process->admin && admin_port(process->admin))
         node.admin_url = listener_url(&arena, config_text(config, CONFIG_ADMIN_HTTP_LISTENER), config_flag(config, CONFIG_ADMIN_HTTP_TLS),
@@ -352,7 +351,6 @@ static void greet_with_json(const struct process *process, const char *host, uin
                                          host, registry->port);
     }
     addresses_print_json(node.address, &node, 1);
-    arena_deinit(&arena);
 }
 
 static void print_implicit_ports(const struct process *process)

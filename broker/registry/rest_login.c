@@ -260,8 +260,7 @@ static void log_in_with_certificate(struct rest_visit *visit)
 
 static void log_in_with_ticket(struct rest_visit *visit)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct slice ticket = slice_str(visit->authorization + strlen(ACT_AS_TICKET_SCHEME));
     struct acting_user user = act_as_read_ticket(visit->rest->options.config, ticket, env_wall_ms(visit->rest->env), &arena);
     if (user.principal) (void)snprintf(visit->peer, sizeof visit->peer, "%s", user.address);
@@ -275,7 +274,6 @@ static void log_in_with_ticket(struct rest_visit *visit)
                              "its login at the console is not one of the registry's");
         turn_visitor_away(visit, REGISTRY_NOT_LOGGED_IN, OTHER_USERS);
     }
-    arena_deinit(&arena);
 }
 
 void rest_log_in(struct rest_visit *visit)

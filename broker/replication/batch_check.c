@@ -49,15 +49,13 @@ static void rewrite(struct batch_check *check, const struct record_batch *batch,
                     int32_t level)
 {
     struct record_batch head = *batch;
-    struct writer renumbered;
-    writer_init(&renumbered, 0);
+    LOCAL_WRITER(renumbered, 0);
     if (check->verdict.is_misnumbered) {
         record_batch_renumber(records, batch->count, &renumbered);
         records = writer_slice(&renumbered);
     }
     head.max_timestamp = check->verdict.max_timestamp;
     enum err err = record_batch_convert(&head, records, codec, level, &check->converted);
-    writer_deinit(&renumbered);
     if (err) {
         check->verdict =
             refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "This broker lacks the library for the topic's compression.type.");

@@ -91,9 +91,8 @@ static int64_t find_exact_moment_end(const struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
     int64_t end = INT64_MAX;
-    struct arena arena;
     if (replica_link_state(replica) != LINK_COPYING) return end;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const Skiff__LinkMoment *moment = link_moment_read(manager->image, NOTE_LINK_EXACT, replica->settings->linked->link, &arena);
     bool is_recent = moment && env_wall_ms(manager->env) - moment->wall_ms < EXACT_MOMENT_KEPT_MS;
     for (size_t t = 0; is_recent && t < moment->n_topics; t++) {
@@ -101,7 +100,6 @@ static int64_t find_exact_moment_end(const struct replica *replica)
         if (slice_equal(pb_slice(topic->id), MAP_KEY(&replica->target.topic_id)) && (size_t)replica->target.partition < topic->n_ends)
             end = topic->ends[replica->target.partition];
     }
-    arena_deinit(&arena);
     return end;
 }
 

@@ -703,8 +703,7 @@ static void on_fetcher_answer(struct channel_call *channel_call, enum err err, s
     f->out--;
     if (err == ERR_TIMEOUT) back_off(f, now_us);
     if (err != ERR_OK) return; /* on_fetcher_closed() will be called */
-    struct arena arena;
-    arena_init(&arena, codec_decode_budget(body.n));
+    LOCAL_ARENA(arena, codec_decode_budget(body.n));
     struct fetch_response response;
     err = codec_decode_exact(KMSG_FETCH_RESPONSE, FETCH_API_VERSION, body, &arena, &response);
     if (err == ERR_OK) {
@@ -717,7 +716,6 @@ static void on_fetcher_answer(struct channel_call *channel_call, enum err err, s
                  err_text(err));
         back_off(f, now_us);
     }
-    arena_deinit(&arena);
 }
 
 /* ---- the connection ---- */

@@ -87,23 +87,18 @@ static bool route_peer_question(struct replica_manager *m, struct request *reque
 
 bool replica_peer_target(const struct request *request, struct topic_id_partition *target)
 {
-    struct arena arena;
     if (request->body.n > PEER_REQUEST_BYTES_MAX) return false;
-    arena_init(&arena, pb_unpack_budget(request->body.n));
+    LOCAL_ARENA(arena, pb_unpack_budget(request->body.n));
     const Skiff__ReplicaRequest *question = pb_unpack(&skiff__replica_request__descriptor, request->body, &arena);
     bool is_read = question && pb_uuid(question->topic_id, &target->topic_id);
     if (is_read) target->partition = question->partition;
-    arena_deinit(&arena);
     return is_read;
 }
 
 bool replica_manager_answer_peer(struct replica_manager *m, struct request *request)
 {
-    struct arena arena;
     if (request->api_version != PRIVATE_API_VERSION || request->body.n > PEER_REQUEST_BYTES_MAX)
         return refuse_peer(request, KAFKA_INVALID_REQUEST);
-    arena_init(&arena, pb_unpack_budget(request->body.n));
-    bool is_answered = route_peer_question(m, request, pb_unpack(&skiff__replica_request__descriptor, request->body, &arena));
-    arena_deinit(&arena);
-    return is_answered;
+    LOCAL_ARENA(arena, pb_unpack_budget(request->body.n));
+    return route_peer_question(m, request, pb_unpack(&skiff__replica_request__descriptor, request->body, &arena));
 }

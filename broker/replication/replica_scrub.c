@@ -75,11 +75,10 @@ void scrubber_save(struct scrubber *s)
     const char *directory = scrub_notes_directory(s);
     char path[PATH_BYTES_MAX];
     struct env_file *file = NULL;
-    struct writer w;
     if (!directory) return;
     s->saved_us = env_now_us(env);
     (void)snprintf(path, sizeof path, "%s/%s", directory, SCRUB_NOTES_FILE);
-    writer_init(&w, 128);
+    LOCAL_WRITER(w, 128);
     write_scrub_notes(s, &w);
     struct slice text = writer_slice(&w);
     enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
@@ -87,7 +86,6 @@ void scrubber_save(struct scrubber *s)
     if (!err) err = env_truncate(env, file, (int64_t)text.n);
     if (err) log_line(env_logger(env), LOG_DEBUG, "log", "%s cannot be written: %s", path, err_text(err));
     env_file_unref(file);
-    writer_deinit(&w);
 }
 
 static bool parse_scrub_place(struct slice text, struct scrub_place *place)

@@ -205,9 +205,8 @@ static void probe_store(struct tier_job *job, tier_step_fn *then)
 static struct buf *encode_tier_index(const struct plog_export *export, bool is_verified)
 {
     Skiff__TierIndex index = SKIFF__TIER_INDEX__INIT;
-    struct arena arena;
     int64_t position = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     index.chunks = arena_calloc(&arena, export->chunk_count, sizeof(void *));
     index.aborted = arena_calloc(&arena, export->aborted_count, sizeof(void *));
     for (; index.n_chunks < export->chunk_count; index.n_chunks++) {
@@ -225,9 +224,7 @@ static struct buf *encode_tier_index(const struct plog_export *export, bool is_v
         to->producer_id = from->producer_id, to->first_offset = from->first_offset, to->marker_offset = from->marker_offset;
     }
     index.is_verified = is_verified;
-    struct buf *encoded = tier_encode(&index.base);
-    arena_deinit(&arena);
-    return encoded;
+    return tier_encode(&index.base);
 }
 
 static void on_segment_stored(struct tier_job *job)

@@ -125,11 +125,9 @@ static size_t count_own_partitions(const struct broker_node *node, int32_t id)
 /* The controllers must all count with the same minimum, so the cluster stores it when it is founded. */
 static void check_min_insync(struct broker_node *node)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct config_finding found = config_review_min_insync(node->options.config, broker_node_image(node), &arena);
     if (found.text) log_line(broker_logger_of(node), LOG_WARN, "config", "%s. To change that, %s", found.text, found.advice);
-    arena_deinit(&arena);
 }
 
 /* Test fixtures wait for Kafka's line about the user that they have given to `kafka-storage format`. */

@@ -61,8 +61,7 @@ struct catalog_content catalog_describe_topic(const struct catalog_sources *sour
 {
     Skiff__CatalogTopic message;
     struct node_ids leaving = image_removing(image_reassignment_get(sources->image, topic->id, 0));
-    struct arena arena;
-    arena_init(&arena, SCRATCH_BYTES_MAX);
+    LOCAL_ARENA(arena, SCRATCH_BYTES_MAX);
     skiff__catalog_topic__init(&message);
     message.name = topic->name;
     message.partitions = topic->partition_count;
@@ -76,7 +75,6 @@ struct catalog_content catalog_describe_topic(const struct catalog_sources *sour
     content.crc = crc32c(buf_slice(content.bytes));
     buf_unref(lasting);
     mem_free(message.copied_partitions);
-    arena_deinit(&arena);
     return content;
 }
 

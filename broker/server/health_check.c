@@ -99,8 +99,7 @@ static void pass_ping_on(const struct broker_shard *shard, const Skiff__PingRequ
 enum request_progress health_check_on_ping(struct broker_shard *shard, struct request *request)
 {
     if (!authorizer_admits_node(shard->dispatch.authorizer, request)) return REQUEST_DONE;
-    struct arena arena;
-    arena_init(&arena, PING_BYTES_MAX);
+    LOCAL_ARENA(arena, PING_BYTES_MAX);
     const Skiff__PingRequest *ping =
         request->body.n <= PING_BYTES_MAX ? pb_unpack(&skiff__ping_request__descriptor, request->body, &arena) : NULL;
     if (ping && ping->broker_id >= 0) {
@@ -113,7 +112,6 @@ enum request_progress health_check_on_ping(struct broker_shard *shard, struct re
     } else {
         request_close(request, "a ping of %zu bytes cannot be read", request->body.n);
     }
-    arena_deinit(&arena);
     return REQUEST_DONE;
 }
 

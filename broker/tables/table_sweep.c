@@ -73,11 +73,9 @@ static bool spare_referenced_files(struct sweep *sweep)
     const json_t *metadata = sweep->round->table.loaded.metadata, *snapshots = doc_get(metadata, "snapshots");
     bool is_read = true;
     for (size_t i = 0; is_read && i < doc_size(snapshots) && map_count(&sweep->unused) > 0; i++) {
-        struct arena scratch;
         if (MUTANT("table_sweeps_old_snapshots") && doc_at(snapshots, i) != metadata_current_snapshot(metadata)) continue;
-        arena_init(&scratch, SIZE_MAX);
+        LOCAL_ARENA(scratch, SIZE_MAX);
         is_read = spare_files_of_snapshot(sweep, doc_at(snapshots, i), &scratch);
-        arena_deinit(&scratch);
     }
     return is_read;
 }

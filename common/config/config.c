@@ -279,11 +279,10 @@ enum err config_load(struct config *config, const char *file, struct slice text)
 {
     struct properties properties;
     struct property property;
-    struct arena arena;
     enum err err = ERR_OK;
     const char *secret = NULL; /* the last setting, if its value is one */
     if (text.n > CONFIG_FILE_MAX) return fail_config(config, "%s: %zu bytes are too many for a config", file, text.n);
-    arena_init(&arena, 4 * CONFIG_FILE_MAX + CONFIG_LINE_MAX);
+    LOCAL_ARENA(arena, 4 * CONFIG_FILE_MAX + CONFIG_LINE_MAX);
     properties_begin(&properties, text);
     while (!err && properties_next(&properties, &arena, &property)) {
         char where[CONFIG_LINE_MAX];
@@ -298,7 +297,6 @@ enum err config_load(struct config *config, const char *file, struct slice text)
         secret = setting && setting->type == SETTING_PASSWORD ? setting->name : NULL;
         err = set_config(config, where, property.key, property.value);
     }
-    arena_deinit(&arena);
     return err;
 }
 

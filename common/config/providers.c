@@ -179,7 +179,7 @@ const char *providers_fill(const struct providers *providers, struct arena *aren
 {
     struct arena scratch;
     struct provider_call call = {.providers = providers, .arena = &scratch};
-    struct writer filled = {0};
+    LOCAL_WRITER(filled, 0);
     struct slice rest = *value;
     const char *wrong = NULL;
     for (size_t count = 0; !wrong && find_placeholder(rest, &call.placeholder); count++) {
@@ -195,6 +195,5 @@ const char *providers_fill(const struct providers *providers, struct arena *aren
         rest = slice_make(whole.p + whole.n, rest.n - before.n - whole.n);
     }
     if (!wrong) *value = arena_printf(arena, "%.*s%.*s", SLICE_ARG(writer_slice(&filled)), SLICE_ARG(rest));
-    writer_deinit(&filled);
     return wrong;
 }

@@ -287,9 +287,8 @@ static struct slice canonical_list(const struct setting *setting, struct slice t
     bool is_set = strcmp(setting->range, SETTING_REPLICAS) != 0; /* there may be thousands of pairs: do not look for doubles */
     uint8_t *out = arena_alloc(arena, text.n + 1);
     struct slice item;
-    struct map seen;
     size_t n = 0;
-    map_init(&seen, map_hash(0, text));
+    LOCAL_MAP(seen, map_hash(0, text));
     while (text.n > 0 && str_split(&text, ',', &item)) {
         item = str_trim(item);
         if (item.n == 0 || map_get(&seen, item)) continue;
@@ -298,7 +297,6 @@ static struct slice canonical_list(const struct setting *setting, struct slice t
         memcpy(out + n, item.p, item.n);
         n += item.n;
     }
-    map_deinit(&seen);
     out[n] = '\0';
     return slice_make(out, n);
 }

@@ -60,14 +60,11 @@ static void write_utf16(struct writer *w, struct slice text)
 
 static struct digest hash_with_password(const char *password, const char *salt, struct slice bytes)
 {
-    struct writer w;
-    writer_init(&w, bytes.n + 64);
+    LOCAL_WRITER(w, bytes.n + 64);
     write_utf16(&w, slice_str(password));
     writer_bytes(&w, slice_str(salt));
     writer_bytes(&w, bytes);
-    struct digest digest = crypto_sha1(writer_slice(&w));
-    writer_deinit(&w);
-    return digest;
+    return crypto_sha1(writer_slice(&w));
 }
 
 bool jks_has_password(struct slice file, const char *password)

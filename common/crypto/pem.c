@@ -51,15 +51,13 @@ static void write_pem_block(struct slice label, struct slice body, struct writer
 
 size_t pem_normalize(struct slice text, struct writer *out)
 {
-    struct writer decoded;
     size_t count = 0;
-    writer_init(&decoded, text.n);
+    LOCAL_WRITER(decoded, text.n);
     (void)charset_decode(text, &decoded);
     for (struct slice rest = writer_slice(&decoded); !slice_is_null(take_until_mark(&rest, "-----BEGIN ")); count++) {
         struct slice label = take_until_mark(&rest, "-----"), body = take_until_mark(&rest, "-----END ");
         if (slice_is_null(label) || slice_is_null(body)) break;
         write_pem_block(label, body, out);
     }
-    writer_deinit(&decoded);
     return count;
 }

@@ -112,14 +112,12 @@ static bool read_pem_key(struct store_reading *reading, struct slice pem)
 
 static bool read_pem_text(struct store_reading *reading, struct slice text, bool has_key, bool has_certificates)
 {
-    struct writer pem;
-    writer_init(&pem, text.n);
+    LOCAL_WRITER(pem, text.n);
     bool is_read =
         pem_normalize(text, &pem) > 0 ||
         tls_refuse(reading->reason, "%s is neither JKS, PKCS12 nor PEM, which has -----BEGIN and -----END lines", reading->where);
     if (is_read && has_key) is_read = read_pem_key(reading, writer_slice(&pem));
     if (is_read && has_certificates) is_read = read_pem_certificates(reading, writer_slice(&pem));
-    writer_deinit(&pem);
     return is_read;
 }
 
@@ -265,15 +263,13 @@ static bool take_jks_key(struct store_reading *reading, const struct jks_entry *
 /* As with PKCS12, the issuers in a key's chain are not trusted. */
 static bool read_jks(struct store_reading *reading, struct slice file)
 {
-    struct arena arena;
     struct jks_entry *entry = NULL;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     bool is_read = jks_parse(file, &arena, &entry) ||
                    tls_refuse(reading->reason, "%s is a damaged JKS file: was it cut short, or copied as text?", reading->where);
     if (is_read && reading->password && !jks_has_password(file, reading->password)) is_read = refuse_store_password(reading);
     if (is_read && reading->wants_key) is_read = take_jks_key(reading, entry, &arena);
     for (; is_read && !reading->wants_key && entry; entry = entry->next) is_read = take_jks_certificates(reading, entry, 1);
-    arena_deinit(&arena);
     return is_read;
 }
 

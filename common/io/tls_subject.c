@@ -64,8 +64,7 @@ char *tls_subject_of(const X509 *certificate)
 {
     const struct openssl *ssl = openssl();
     const X509_NAME *name = ssl->X509_get_subject_name(certificate);
-    struct writer out;
-    writer_init(&out, 128);
+    LOCAL_WRITER(out, 128);
     /* The parts stand in reverse order. The attributes of one part keep theirs, and are joined by a plus. */
     for (int end = ssl->X509_NAME_entry_count(name), first = end; end > 0; end = first) {
         int part = ssl->X509_NAME_ENTRY_set(ssl->X509_NAME_get_entry(name, end - 1));
@@ -77,7 +76,5 @@ char *tls_subject_of(const X509 *certificate)
     }
     ssl->ERR_clear_error();
     struct slice text = writer_slice(&out);
-    char *subject = text.n <= SUBJECT_BYTES_MAX ? mem_strndup((const char *)text.p, text.n) : NULL;
-    writer_deinit(&out);
-    return subject;
+    return text.n <= SUBJECT_BYTES_MAX ? mem_strndup((const char *)text.p, text.n) : NULL;
 }

@@ -50,8 +50,7 @@ static void hold_credentials(struct aws_keyring *keyring, const struct aws_crede
 static void renew_credentials(struct aws_keyring *keyring)
 {
     char reason[STORE_REASON_MAX];
-    struct arena arena;
-    arena_init(&arena, AWS_ARENA_BYTES);
+    LOCAL_ARENA(arena, AWS_ARENA_BYTES);
     struct aws_search search = {.arena = &arena, .region = keyring->region, .reason = reason, .source = keyring->source};
     keyring->is_searching = true;
     uv_mutex_unlock(&keyring->mutex);
@@ -67,7 +66,6 @@ static void renew_credentials(struct aws_keyring *keyring)
         hold_credentials(keyring, &search.found, keyring->searched_ms);
     }
     uv_cond_broadcast(&keyring->searched);
-    arena_deinit(&arena);
 }
 
 static bool is_renewal_due(const struct aws_keyring *keyring)

@@ -245,10 +245,8 @@ static enum err place_by_profile(struct arena *arena, struct arena *scratch, con
 enum err s3_place_find(struct arena *arena, const struct store_options *options, struct s3_place *place,
                        char reason[static STORE_REASON_MAX])
 {
-    struct arena scratch;
-    arena_init(&scratch, AWS_ARENA_BYTES);
+    LOCAL_ARENA(scratch, AWS_ARENA_BYTES);
     enum err err = parse_s3_url(arena, options->url, place, reason);
     if (!err) err = place_by_profile(arena, &scratch, options, place, reason);
-    arena_deinit(&scratch);
     return err;
 }

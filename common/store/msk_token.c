@@ -74,13 +74,11 @@ static const char *make_msk_token(const struct msk_login *login, struct arena *a
 
 const char *msk_token_fetch(const struct msk_login *login, struct arena *arena, const char **token, int64_t *lifetime_s)
 {
-    struct arena scratch;
-    arena_init(&scratch, AWS_ARENA_BYTES);
+    LOCAL_ARENA(scratch, AWS_ARENA_BYTES);
     const char *wrong = make_msk_token(login, &scratch, token, lifetime_s);
     if (wrong)
         wrong = arena_text(arena, slice_str(wrong));
     else
         *token = arena_text(arena, slice_str(*token));
-    arena_deinit(&scratch);
     return wrong;
 }

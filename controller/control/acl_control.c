@@ -109,13 +109,12 @@ void acl_delete(struct control *control, const struct delete_acls_request *reque
         const struct delete_acls_request_filters *f = &request->filters[i];
         struct acl filter = {f->resource_type_filter, f->pattern_type_filter, f->operation,  f->permission_type,
                              f->resource_name_filter, f->principal_filter,    f->host_filter};
-        struct writer found = {0};
+        LOCAL_WRITER(found, 0);
         struct refusal refusal = {KAFKA_INVALID_REQUEST, SLICE_LITERAL(ACL_INVALID_FILTER)};
         if (acl_is_valid_filter(&filter)) {
             looks += acl_set_find(&control->image->acls, &filter, collect_acl, &found);
             refusal = delete_found_acls(control, &found, &room, &response->filter_results[i]);
         }
-        writer_deinit(&found);
         response->filter_results[i].error_code = refusal.error;
         response->filter_results[i].error_message = refusal.message;
     }

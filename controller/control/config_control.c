@@ -159,16 +159,13 @@ static struct refusal begin_config(struct config_edit *edit, int8_t type, struct
 /* "a, b" for an error text, which is cut at EXPLANATION_MAX anyway. */
 static struct slice shown_list(struct control *control, struct slice list)
 {
-    struct writer out;
     struct slice item;
-    writer_init(&out, min_size(list.n, EXPLANATION_MAX) + 2);
+    LOCAL_WRITER(out, min_size(list.n, EXPLANATION_MAX) + 2);
     while (list.n > 0 && writer_size(&out) < EXPLANATION_MAX && str_split(&list, ',', &item)) {
         if (writer_size(&out)) writer_bytes(&out, SLICE_LITERAL(", "));
         writer_bytes(&out, str_trim(item));
     }
-    struct slice shown = arena_copy(control->arena, writer_slice(&out));
-    writer_deinit(&out);
-    return shown;
+    return arena_copy(control->arena, writer_slice(&out));
 }
 
 static struct refusal check_value(struct control *control, const struct setting *setting, struct slice value)
@@ -468,17 +465,12 @@ static void append_items(struct writer *out, struct slice items, struct map *see
 /* The items of `list`, and with `is_append` those of `value` that it lacks; otherwise without those of `value`. */
 static struct slice change_list(struct control *control, struct slice list, struct slice value, bool is_append)
 {
-    struct writer out;
-    struct map seen;
-    map_init(&seen, image_seed(control->image));
-    writer_init(&out, list.n + value.n + 1);
+    LOCAL_MAP(seen, image_seed(control->image));
+    LOCAL_WRITER(out, list.n + value.n + 1);
     if (!is_append) note_items(&seen, value);
     append_items(&out, list, &seen);
     if (is_append) append_items(&out, value, &seen);
-    struct slice result = arena_copy(control->arena, writer_slice(&out));
-    writer_deinit(&out);
-    map_deinit(&seen);
-    return result;
+    return arena_copy(control->arena, writer_slice(&out));
 }
 
 static struct refusal put_list(struct config_edit *edit, struct slice name, struct slice value, bool is_append)
@@ -557,8 +549,7 @@ void config_incremental_alter(struct control *control, const struct incremental_
                               struct incremental_alter_configs_response *response)
 {
     struct alteration alteration = {0};
-    struct map counts;
-    map_init(&counts, image_seed(control->image));
+    LOCAL_MAP(counts, image_seed(control->image));
     for (int32_t i = 0; i < request->resources_count; i++)
         count_resource(control, &counts, request->resources[i].resource_type, request->resources[i].resource_name);
     response->responses_count = request->resources_count;
@@ -574,7 +565,6 @@ void config_incremental_alter(struct control *control, const struct incremental_
         response->responses[i].error_code = refusal.error;
         response->responses[i].error_message = refusal.message;
     }
-    map_deinit(&counts);
 }
 
 /* AlterConfigs, the old request: settings that it does not name go back to their defaults. */
@@ -604,8 +594,7 @@ static struct refusal alter_whole(struct config_edit *edit, const struct alter_c
 void config_alter(struct control *control, const struct alter_configs_request *request, struct alter_configs_response *response)
 {
     struct alteration alteration = {0};
-    struct map counts;
-    map_init(&counts, image_seed(control->image));
+    LOCAL_MAP(counts, image_seed(control->image));
     for (int32_t i = 0; i < request->resources_count; i++)
         count_resource(control, &counts, request->resources[i].resource_type, request->resources[i].resource_name);
     response->responses_count = request->resources_count;
@@ -621,7 +610,6 @@ void config_alter(struct control *control, const struct alter_configs_request *r
         response->responses[i].error_code = refusal.error;
         response->responses[i].error_message = refusal.message;
     }
-    map_deinit(&counts);
 }
 
 struct refusal config_check_new_topic(struct control *control, struct slice topic, const struct create_topics_request_configs *configs,

@@ -199,9 +199,8 @@ static void mark_copies_of_former_source(const struct link_edit *edit)
 {
     struct control *control = edit->control;
     const struct image_topic *topic = NULL;
-    struct map resynced;
     bool lacks_ids = edit->change->n_topics > 0 && link_lacks_source_id(edit->change->topics[0]->source_id);
-    map_init(&resynced, image_seed(control->image));
+    LOCAL_MAP(resynced, image_seed(control->image));
     for (size_t i = 0; i < edit->change->n_topics; i++)
         map_put(&resynced, slice_str(edit->change->topics[i]->name), edit->change->topics[i]);
     for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));) {
@@ -211,7 +210,6 @@ static void mark_copies_of_former_source(const struct link_edit *edit)
         linked->source_id = pb_lend_bytes(MAP_KEY(&LINK_FORMER_SOURCE_ID));
         linked_topic_write(control, topic, linked);
     }
-    map_deinit(&resynced);
 }
 
 static struct refusal check_link(const struct link_edit *edit)
@@ -434,9 +432,8 @@ static void take_link_reports(struct link_edit *edit)
 /* A batch may change a topic or a partition only once. */
 static bool is_change_well_formed(const struct control *control, const Skiff__LinkChange *change)
 {
-    struct map seen;
     bool is_sound = true;
-    map_init(&seen, image_seed(control->image));
+    LOCAL_MAP(seen, image_seed(control->image));
     for (size_t i = 0; is_sound && i < change->n_topics; i++) {
         Skiff__LinkTopicChange *topic = change->topics[i];
         is_sound = !map_get(&seen, slice_str(topic->name));
@@ -446,17 +443,15 @@ static bool is_change_well_formed(const struct control *control, const Skiff__Li
             is_sound &= part->index > (k ? topic->partitions[k - 1]->index : -1) && (!part->to || part->to->offset >= 0);
         }
     }
-    map_deinit(&seen);
     return is_sound && change->action >= LINK_CREATE && change->action <= LINK_NOTE_OFFSETS && !pb_has_unknown(&change->base);
 }
 
 static struct slice add_link_words(struct arena *arena, struct slice text, const char *option, char *const *values, size_t count)
 {
-    struct writer words = {0};
+    LOCAL_WRITER(words, 0);
     writer_bytes(&words, text);
     for (size_t i = 0; i < count; i++) writer_bytes(&words, arena_printf(arena, " %s %s", option, values[i]));
     text = arena_copy(arena, writer_slice(&words));
-    writer_deinit(&words);
     return text;
 }
 

@@ -85,13 +85,12 @@ static bool is_first(struct control *control, struct map *seen, struct slice top
 void reassign_partitions(struct control *control, const struct alter_partition_reassignments_request *request,
                          struct alter_partition_reassignments_response *response)
 {
-    struct map seen;
     struct refusal too_old = feature_check_level(control, 2, "Reassignments");
     response->allow_replication_factor_change = request->allow_replication_factor_change;
     response->error_code = too_old.error;
     response->error_message = too_old.message;
     if (is_refused(too_old)) return;
-    map_init(&seen, image_seed(control->image));
+    LOCAL_MAP(seen, image_seed(control->image));
     response->responses_count = request->topics_count;
     response->responses = arena_calloc(control->arena, (size_t)request->topics_count, sizeof *response->responses);
     for (int32_t t = 0; t < request->topics_count; t++) {
@@ -111,7 +110,6 @@ void reassign_partitions(struct control *control, const struct alter_partition_r
             records_cut(control->records);
         }
     }
-    map_deinit(&seen);
 }
 
 /* ---- internal topics ------------------------------------------------------------------------------------------------- */
@@ -301,8 +299,7 @@ void elect_leaders(struct control *control, const struct elect_leaders_request *
         elect_everywhere(control, type, response);
         return;
     }
-    struct map seen;
-    map_init(&seen, image_seed(control->image));
+    LOCAL_MAP(seen, image_seed(control->image));
     response->replica_election_results_count = request->topic_partitions_count;
     response->replica_election_results =
         arena_calloc(control->arena, (size_t)request->topic_partitions_count, sizeof *response->replica_election_results);
@@ -317,7 +314,6 @@ void elect_leaders(struct control *control, const struct elect_leaders_request *
                           is_known ? elect_named(control, &seen, asked->topic, asked->partitions[i], type)
                                    : REFUSE(control, INVALID_REQUEST, "There is no election type %d.", request->election_type));
     }
-    map_deinit(&seen);
 }
 
 bool elect_leaders_awaits_report(const struct control *control, const struct elect_leaders_request *request)

@@ -63,8 +63,7 @@ static bool replica_set_has(const struct map *set, const struct image_topic *top
 static void leave_replication_all(struct control *control, int32_t broker_id, enum broker_leaves how, enum broker_leaves how_lost,
                                   Skiff__PartitionList *const *lost, size_t lost_count)
 {
-    struct map set;
-    map_init(&set, 0);
+    LOCAL_MAP(set, 0);
     for (size_t l = 0; l < lost_count; l++)
         for (size_t p = 0; p < lost[l]->n_partitions; p++)
             replica_set_add(&set, control->arena, pb_slice(lost[l]->topic_id), lost[l]->partitions[p]);
@@ -78,7 +77,6 @@ static void leave_replication_all(struct control *control, int32_t broker_id, en
             }
         }
     }
-    map_deinit(&set);
 }
 
 void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
@@ -317,8 +315,7 @@ static void elect_by_reports(struct control *control, const struct image_topic *
 
 void replication_elect_reported(struct control *control, const Skiff__ReportLogsRequest *request)
 {
-    struct map seen;
-    map_init(&seen, 0);
+    LOCAL_MAP(seen, 0);
     for (size_t i = 0; i < request->n_logs; i++) {
         const Skiff__LogReport *log = request->logs[i];
         struct uuid id;
@@ -327,7 +324,6 @@ void replication_elect_reported(struct control *control, const Skiff__ReportLogs
         if (replica_set_add(&seen, control->arena, pb_slice(log->topic_id), log->partition))
             elect_by_reports(control, topic, log->partition);
     }
-    map_deinit(&seen);
 }
 
 /* ---- AlterPartition -------------------------------------------------------------------------------------------------- */
@@ -438,8 +434,7 @@ void replication_alter_partition(struct control *control, const Skiff__AlterPart
         response->outcome->error_code = KAFKA_STALE_BROKER_EPOCH;
         return;
     }
-    struct map seen;
-    map_init(&seen, 0);
+    LOCAL_MAP(seen, 0);
     response->n_results = request->n_items;
     response->results = arena_calloc(control->arena, request->n_items, sizeof(void *));
     for (size_t i = 0; i < request->n_items; i++) {
@@ -451,5 +446,4 @@ void replication_alter_partition(struct control *control, const Skiff__AlterPart
         bool is_first = replica_set_add(&seen, control->arena, pb_slice(request->items[i]->topic_id), request->items[i]->partition);
         result->error_code = !is_first ? KAFKA_INVALID_REQUEST : alter_one_replication(control, request->broker_id, request->items[i]);
     }
-    map_deinit(&seen);
 }

@@ -72,14 +72,11 @@ static struct refusal check_collision(struct control *control, const struct map 
 struct refusal topic_check_name_is_free(struct control *control, struct slice name)
 {
     struct create_topics_request_topics wanted = {.name = name};
-    struct map taken;
     if (image_topic_by_name(control->image, name))
         return REFUSE(control, TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", SLICE_ARG(name));
-    map_init(&taken, image_seed(control->image));
+    LOCAL_MAP(taken, image_seed(control->image));
     note_metric_names(control, &(struct create_topics_request){.topics = &wanted, .topics_count = 1}, &taken);
-    struct refusal refusal = check_collision(control, &taken, name);
-    map_deinit(&taken);
-    return refusal;
+    return check_collision(control, &taken, name);
 }
 
 /* New and deleted partitions count against the client's quota. */
@@ -516,8 +513,7 @@ void topic_create_partitions(struct control *control, const struct create_partit
                              struct create_partitions_response *response)
 {
     struct placement placement;
-    struct map names;
-    map_init(&names, image_seed(control->image));
+    LOCAL_MAP(names, image_seed(control->image));
     placement_init(&placement, control->image, control->prng);
     for (int32_t i = 0; i < request->topics_count; i++) count_mention(&names, control->arena, request->topics[i].name);
     response->results_count = 0;
@@ -532,5 +528,4 @@ void topic_create_partitions(struct control *control, const struct create_partit
         records_cut(control->records);
     }
     placement_deinit(&placement);
-    map_deinit(&names);
 }

@@ -200,8 +200,7 @@ void scram_describe(const struct image *image, const struct describe_user_scram_
 {
     const struct map *users = image->scram_users;
     size_t count = request->users_count > 0 ? (size_t)request->users_count : map_count(&users[0]) + map_count(&users[1]);
-    struct map seen;
-    map_init(&seen, image_seed(image));
+    LOCAL_MAP(seen, image_seed(image));
     *response = (struct describe_user_scram_credentials_response){.error_message = SLICE_LITERAL("")};
     response->results = arena_calloc(arena, count, sizeof *response->results);
     for (size_t i = 0; request->users_count <= 0 && i < 2; i++)
@@ -220,7 +219,6 @@ void scram_describe(const struct image *image, const struct describe_user_scram_
         if (result->credential_infos_count == 0)
             refuse_described_user(result, KAFKA_RESOURCE_NOT_FOUND, "Attempt to describe a user credential that does not exist", arena);
     }
-    map_deinit(&seen);
 }
 
 /* ---- ListPartitionReassignments ------------------------------------------------------------------------------------- */
@@ -273,9 +271,8 @@ static void list_named(const struct listing *listing, const struct list_partitio
 {
     const struct image_topic **topics = arena_calloc(listing->arena, (size_t)request->topics_count, sizeof(*topics));
     bool **asked = arena_calloc(listing->arena, (size_t)request->topics_count, sizeof(*asked));
-    struct map seen; /* name -> bool[] */
     size_t count = 0;
-    map_init(&seen, image_seed(listing->image));
+    LOCAL_MAP(seen, image_seed(listing->image)); /* name -> bool[] */
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct list_partition_reassignments_request_topics *from = &request->topics[t];
         const struct image_topic *topic = image_topic_by_name(listing->image, from->name);
@@ -291,7 +288,6 @@ static void list_named(const struct listing *listing, const struct list_partitio
             if (from->partition_indexes[i] >= 0 && from->partition_indexes[i] < topic->partition_count)
                 marks[from->partition_indexes[i]] = true;
     }
-    map_deinit(&seen);
     for (size_t i = 0; i < count; i++) list_topic(listing, topics[i], asked[i]);
 }
 

@@ -425,12 +425,9 @@ static void quota_key(const struct quota_entity *entity, struct writer *out)
 
 static struct image_quota *quota_find(const struct image *image, const struct quota_entity *entity)
 {
-    struct writer key;
-    writer_init(&key, 64);
+    LOCAL_WRITER(key, 64);
     quota_key(entity, &key);
-    struct image_quota *quota = map_get(&image->quotas, writer_slice(&key));
-    writer_deinit(&key);
-    return quota;
+    return map_get(&image->quotas, writer_slice(&key));
 }
 
 const struct image_quota *image_quota_get(const struct image *image, const struct quota_entity *entity)
@@ -441,8 +438,7 @@ const struct image_quota *image_quota_get(const struct image *image, const struc
 static struct image_quota *quota_add(struct image *image, const struct quota_entity *entity)
 {
     struct image_quota *quota = mem_alloc(sizeof *quota);
-    struct writer key;
-    writer_init(&key, 64);
+    LOCAL_WRITER(key, 64);
     quota_key(entity, &key);
     struct slice bytes = writer_slice(&key);
     quota->key = mem_strndup((const char *)bytes.p, bytes.n);
@@ -451,7 +447,6 @@ static struct image_quota *quota_add(struct image *image, const struct quota_ent
         if (entity->names[i]) quota->entity.names[i] = mem_strdup(entity->names[i]);
     map_put(&image->quotas, slice_make(quota->key, bytes.n), quota);
     quota->key_size = (uint32_t)bytes.n;
-    writer_deinit(&key);
     return quota;
 }
 

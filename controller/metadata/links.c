@@ -93,15 +93,13 @@ Skiff__LinkAhead *link_ahead_read(const struct image *image, const char *link, s
 
 void link_ahead_add(Skiff__LinkAhead *ahead, char *const *names, size_t count, struct arena *arena)
 {
-    struct map known;
-    map_init(&known, 0);
+    LOCAL_MAP(known, 0);
     for (size_t i = 0, before = ahead->n_topics; i < before + count; i++) {
         char *name = i < before ? ahead->topics[i] : names[i - before];
         if (map_get(&known, slice_str(name))) continue;
         map_put(&known, slice_str(name), name);
         if (i >= before) PB_ADD(arena, ahead, topics, name);
     }
-    map_deinit(&known);
 }
 
 Skiff__LinkMoment *link_moment_read(const struct image *image, const char *note, const char *link, struct arena *arena)

@@ -131,13 +131,11 @@ static struct token_bucket *find_bucket(struct quotas *quotas, const struct imag
                                         struct slice client_id, double *rate, int64_t now_us)
 {
     struct precedence found;
-    struct writer key;
     const struct image_quota_value *quota = map_count(&image->quotas) ? find_quota(image, kind, user, client_id, &found) : NULL;
     if (!quota) return NULL;
-    writer_init(&key, 64);
+    LOCAL_WRITER(key, 64);
     write_key(&key, found, user, client_id);
     struct quota_bucket *own = quota_bucket_of(&quotas->buckets[kind], writer_slice(&key), now_us);
-    writer_deinit(&key);
     *rate = rate_of(kind, quota);
     if (own) own->rate = *rate;
     return own ? &own->bucket : &quotas->for_others[kind];

@@ -523,15 +523,13 @@ enum err image_replay_batch(struct image *image, struct slice bytes, int64_t ind
 {
     struct replay replay = {image, delta, index};
     if (has_only_partition_changes(bytes)) return apply_partition_changes(&replay, bytes, why);
-    struct arena arena;
-    arena_init(&arena, pb_unpack_budget(bytes.n));
+    LOCAL_ARENA(arena, pb_unpack_budget(bytes.n));
     enum err err = ERR_CORRUPT;
     Skiff__MetadataBatch *batch = pb_unpack(&skiff__metadata_batch__descriptor, bytes, &arena);
     if (batch && batch->base.n_unknown_fields == 0)
         err = apply_batch(&replay, batch, why);
     else
         say_replay(why, index, 0, "not a batch of records that this version knows");
-    arena_deinit(&arena);
     return err;
 }
 

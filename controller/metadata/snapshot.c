@@ -182,12 +182,9 @@ void snapshot_write(const struct image *image, struct writer *out)
 
 uint64_t image_hash(const struct image *image)
 {
-    struct writer bytes;
-    writer_init(&bytes, 4096);
+    LOCAL_WRITER(bytes, 4096);
     snapshot_write(image, &bytes);
-    uint64_t hash = map_hash(0, writer_slice(&bytes));
-    writer_deinit(&bytes);
-    return hash;
+    return map_hash(0, writer_slice(&bytes));
 }
 
 /* ---- loading --------------------------------------------------------------------------------------------------------- */

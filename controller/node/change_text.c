@@ -77,7 +77,7 @@ static struct slice summarize_items(struct arena *arena, const char *head, struc
 static struct change_part *take_change_part(struct arena *arena, const char *head, struct slice *items)
 {
     struct change_part *part = arena_alloc(arena, sizeof *part);
-    struct writer line = {0};
+    LOCAL_WRITER(line, 0);
     writer_bytes(&line, slice_str(head));
     for (struct slice item, gap = SLICE_LITERAL(": "); writer_size(&line) < PART_BYTES && str_split(items, 0, &item);
          gap = SLICE_LITERAL(", ")) {
@@ -85,7 +85,6 @@ static struct change_part *take_change_part(struct arena *arena, const char *hea
         writer_bytes(&line, item);
     }
     part->text = arena_copy(arena, writer_slice(&line));
-    writer_deinit(&line);
     return part;
 }
 

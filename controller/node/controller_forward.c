@@ -41,14 +41,12 @@ void forward_answer(struct operation *operation, const void *response)
     skiff__outcome__init(&outcome);
     skiff__forward_response__init(&wrapped);
     wrapped.outcome = &outcome;
-    struct writer body;
-    writer_init(&body, 256);
+    LOCAL_WRITER(body, 256);
     int16_t key = (int16_t)forwarded->request->api_key;
     if (codec_encode_answer(key, (int16_t)forwarded->request->api_version, response, &body) != ERR_OK)
         outcome.error_code = KAFKA_UNKNOWN_SERVER_ERROR;
     wrapped.body = pb_lend_bytes(writer_slice(&body));
     operation->answer = pb_pack(&wrapped.base);
-    writer_deinit(&body);
 }
 
 void *forward_request(struct operation *operation) { return ((struct forwarded *)operation->message)->kafka; }

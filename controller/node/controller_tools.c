@@ -119,14 +119,13 @@ void controller_refuse_cost(struct controller_node *node, struct request *reques
 {
     struct request_origin origin = request_origin(request);
     struct frame_request frame;
-    struct writer w = {0};
+    LOCAL_WRITER(w, 0);
     struct slice body = frame_parse_request(buf_slice(request->frame), &frame) == ERR_OK ? frame.body : SLICE_NULL;
     if (api_response_header_version(request->api_key, request->api_version) > 0) writer_u8(&w, 0);
     if (request_refuse_cost(cost, body, env_budgets(node->env), origin.principal, origin.peer, &w))
         request_respond_buf(request, writer_take(&w));
     else
         request_close(request, "its %s exceeds the limit %s", api_name(request->api_key), budget_label(cost->budget));
-    writer_deinit(&w);
 }
 
 static struct buf *make_refusal(struct request_cost *cost, const void *message, struct arena *arena, enum kafka_error error,
@@ -142,10 +141,9 @@ void controller_refuse_tool(struct controller_node *node, struct request *reques
 {
     struct request_cost cost = controller_cost_of(node, request->api_key, request->api_version);
     struct frame_request frame;
-    struct arena arena;
     void *decoded = NULL;
     cost.spare_bytes = NULL; /* A lack of memory must not hide `error`, which the client may retry. */
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     enum err err =
         frame_parse_request(buf_slice(request->frame), &frame) ? ERR_CORRUPT : request_decode(&cost, frame.body, &arena, &decoded);
     struct buf *body = err ? NULL : make_refusal(&cost, decoded, &arena, error, *message ? slice_str(message) : SLICE_NULL);
@@ -155,7 +153,6 @@ void controller_refuse_tool(struct controller_node *node, struct request *reques
         request_close(request, "a malformed request: %s version %d", api_name(request->api_key), request->api_version);
     else
         controller_refuse_cost(node, request, &cost);
-    arena_deinit(&arena);
 }
 
 /* ---- ApiVersions ----------------------------------------------------------------------------------------------------- */

@@ -276,13 +276,12 @@ static void on_watch_answer(struct channel_call *call, enum err err, struct buf 
 {
     struct controller_node *node = call->user;
     struct watch *watch = node->watch;
-    struct arena arena;
     if (err != ERR_OK) {
         watch->next_us = now_us + RETRY_US;
         watch_schedule(node);
         return;
     }
-    arena_init(&arena, pb_unpack_budget(body.n));
+    LOCAL_ARENA(arena, pb_unpack_budget(body.n));
     const Skiff__WatchResponse *response = pb_unpack(&skiff__watch_response__descriptor, body, &arena);
     bool is_good = response && response->outcome && response->outcome->error_code == KAFKA_NONE;
     if (response && response->outcome) channel_note_error_code(watch->channel, response->outcome->error_code);
@@ -293,7 +292,6 @@ static void on_watch_answer(struct channel_call *call, enum err err, struct buf 
     watch->next_us = is_good ? now_us : now_us + RETRY_US;
     for (size_t i = 0; is_good && i < response->n_probe && i < REPORTS_MAX; i++)
         (void)begin_probe(node, &watch->asked, response->probe[i], on_asked_probe);
-    arena_deinit(&arena);
     watch_schedule(node);
 }
 

@@ -338,12 +338,9 @@ struct buf *raft_addresses_put_before(const struct raft_addresses *addresses, st
 
 struct buf *raft_addresses_put_given(const struct raft_node_voter *given, uint32_t count, struct slice state)
 {
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     for (uint32_t i = 0; i < count; i++) write_address(&w, &given[i]);
-    struct buf *joined = writer_size(&w) ? join_addresses_and_state(writer_slice(&w), state) : buf_copy(state);
-    writer_deinit(&w);
-    return joined;
+    return writer_size(&w) ? join_addresses_and_state(writer_slice(&w), state) : buf_copy(state);
 }
 
 struct slice raft_addresses_take_from(struct raft_addresses *addresses, struct slice snapshot)

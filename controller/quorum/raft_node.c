@@ -422,10 +422,9 @@ static void tell_send_failed(struct raft_node *node, int32_t node_id)
 /* False: this node does not understand the message. `peer_id`: the controller that was asked, for an answer (token 0). */
 static bool receive_message(struct raft_node *node, struct slice body, uint64_t token, int16_t api_key, int32_t peer_id)
 {
-    struct arena arena;
     struct raft_message message;
     struct raft_wire_parts parts;
-    arena_init(&arena, pb_unpack_budget(body.n));
+    LOCAL_ARENA(arena, pb_unpack_budget(body.n));
     bool is_sound = raft_wire_decode(body, &arena, &message, &parts);
     bool is_request = is_sound && raft_message_is_request(message.type);
     if (is_sound && token) is_sound = is_request && raft_wire_key(message.type) == api_key;
@@ -438,7 +437,6 @@ static bool receive_message(struct raft_node *node, struct slice body, uint64_t 
     }
     if (is_misdirected) tell_send_failed(node, peer_id); /* or Raft would wait for that peer's answer for ever */
     raft_wire_release(&parts);
-    arena_deinit(&arena);
     return is_sound;
 }
 

@@ -117,8 +117,7 @@ static enum err create_file(struct store_log *log, struct log_segment *segment)
 
 static enum err write_header(struct store_log *log, struct log_segment *segment, bool is_restart)
 {
-    struct writer w;
-    writer_init(&w, SEGMENT_HEADER_BYTES);
+    LOCAL_WRITER(w, SEGMENT_HEADER_BYTES);
     writer_u32(&w, SEGMENT_MAGIC);
     writer_u16(&w, SEGMENT_VERSION);
     writer_u8(&w, is_restart);
@@ -131,7 +130,6 @@ static enum err write_header(struct store_log *log, struct log_segment *segment,
     struct slice header = writer_slice(&w);
     enum err err = env_pwritev(log->env, segment->file, &header, 1, 0);
     segment->size = SEGMENT_HEADER_BYTES;
-    writer_deinit(&w);
     return err;
 }
 
@@ -185,8 +183,7 @@ static enum err write_entries(struct store_log *log, const struct log_entry *ent
     ASSERT(segment);
     int64_t before = segment->count, durable_index = log->next_index - 1; /* by contract: everything before is */
     uint32_t crc = log->last_crc;
-    struct writer w;
-    writer_init(&w, 4096);
+    LOCAL_WRITER(w, 4096);
     for (size_t i = 0; i < count; i++) {
         ASSERT(entries[i].index == log->next_index + (int64_t)i);
         store_log_add_frame(segment, segment->size + (int64_t)writer_size(&w), crc);
@@ -203,7 +200,6 @@ static enum err write_entries(struct store_log *log, const struct log_entry *ent
         segment->count = before;
         if (store_log_is_passing(err) && env_truncate(log->env, segment->file, segment->size) != ERR_OK) err = ERR_IO;
     }
-    writer_deinit(&w);
     return err;
 }
 

@@ -153,8 +153,7 @@ enum err store_snapshot_begin(struct store_snapshot_writer *writer, const struct
         env_open(writer->snapshot->env, path, ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &writer->file);
     if (err != ERR_OK) return err;
     struct buf *membership = raft_membership_encode(UUID_ZERO, &description->membership);
-    struct writer w;
-    writer_init(&w, SNAPSHOT_HEADER_MAX);
+    LOCAL_WRITER(w, SNAPSHOT_HEADER_MAX);
     writer_u32(&w, SNAPSHOT_MAGIC);
     writer_u16(&w, SNAPSHOT_VERSION);
     writer_u16(&w, (uint16_t)membership->size);
@@ -171,7 +170,6 @@ enum err store_snapshot_begin(struct store_snapshot_writer *writer, const struct
     writer->data_position = (int64_t)header.n;
     writer->offset = 0;
     writer->crc = 0;
-    writer_deinit(&w);
     buf_unref(membership);
     return err;
 }
@@ -189,13 +187,10 @@ enum err store_snapshot_append(struct store_snapshot_writer *writer, struct slic
 enum err store_snapshot_end(struct store_snapshot_writer *writer)
 {
     ASSERT(writer->offset == writer->description.size);
-    struct writer w;
-    writer_init(&w, 4);
+    LOCAL_WRITER(w, 4);
     writer_u32(&w, writer->crc);
     struct slice crc = writer_slice(&w);
-    enum err err = env_pwritev(writer->snapshot->env, writer->file, &crc, 1, writer->data_position + writer->description.size);
-    writer_deinit(&w);
-    return err;
+    return env_pwritev(writer->snapshot->env, writer->file, &crc, 1, writer->data_position + writer->description.size);
 }
 
 enum err store_snapshot_rename(struct store_snapshot_writer *writer)

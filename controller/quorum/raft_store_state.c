@@ -38,8 +38,7 @@ static struct raft_member read_member(struct reader *r)
 
 enum err store_state_write(struct store_state *state, const struct raft_hard_state *hard_state)
 {
-    struct writer w;
-    writer_init(&w, CONTENT_BYTES);
+    LOCAL_WRITER(w, CONTENT_BYTES);
     writer_u32(&w, STATE_MAGIC);
     writer_u16(&w, STATE_VERSION);
     uint64_t sequence = state->durable_sequence + 1;
@@ -60,9 +59,7 @@ enum err store_state_write(struct store_state *state, const struct raft_hard_sta
     writer_u32(&w, crc32c(writer_slice(&w)));
     ASSERT(writer_size(&w) == CONTENT_BYTES);
     struct slice content = writer_slice(&w);
-    enum err err = env_pwritev(state->env, state->file, &content, 1, (int64_t)(sequence % 2) * SLOT_BYTES);
-    writer_deinit(&w);
-    return err;
+    return env_pwritev(state->env, state->file, &content, 1, (int64_t)(sequence % 2) * SLOT_BYTES);
 }
 
 struct slot {
@@ -180,13 +177,11 @@ struct env_file *store_state_open_again(const struct store_state *state, const c
 
 void store_state_write_history(const struct store_state *state, const struct term_history *history)
 {
-    struct writer w;
-    writer_init(&w, TERM_HISTORY_BYTES_MAX);
+    LOCAL_WRITER(w, TERM_HISTORY_BYTES_MAX);
     term_history_write(history, &w);
     struct slice content = writer_slice(&w);
     enum err err = env_pwritev(state->env, state->file, &content, 1, HISTORY_AT);
     if (err != ERR_OK) log_line(env_logger(state->env), LOG_DEBUG, "raft", "cannot note what is committed: %s", err_text(err));
-    writer_deinit(&w);
 }
 
 void store_state_read_history(const struct store_state *state, struct term_history *history)

@@ -75,11 +75,10 @@ static struct buf *pack(const struct raft_message *message, Skiff__RaftEnvelope 
     envelope->generation_tag = message->generation.tag;
     envelope->term = message->term;
     envelope->founding = message->founding;
-    struct writer history = {0};
+    LOCAL_WRITER(history, 0);
     if (message->history) term_history_write(message->history, &history);
     envelope->history = bytes_of(writer_slice(&history).p, writer_size(&history));
     struct buf *buf = pb_pack(&envelope->base);
-    writer_deinit(&history);
     envelope->from = envelope->to = NULL;
     return buf;
 }
@@ -101,12 +100,10 @@ static struct buf *encode_probe(const struct raft_message *message)
     bool is_answer = message->type == RAFT_PROBE_ANSWER;
     envelope.body_case = is_answer ? SKIFF__RAFT_ENVELOPE__BODY_PROBE_ANSWER : SKIFF__RAFT_ENVELOPE__BODY_PROBE;
     envelope.probe = &probe;
-    struct writer rollback = {0};
+    LOCAL_WRITER(rollback, 0);
     if (message->probe.rollback.fork_index != 0) raft_rollback_write(&message->probe.rollback, &rollback);
     probe.rollback = bytes_of(writer_slice(&rollback).p, writer_size(&rollback));
-    struct buf *buf = pack(message, &envelope);
-    writer_deinit(&rollback);
-    return buf;
+    return pack(message, &envelope);
 }
 
 static struct buf *encode_append(const struct raft_message *message)

@@ -113,9 +113,8 @@ static const char *adopt_acting_user(const struct node_security *security, const
 enum request_progress act_as_serve(struct node_security *security, const char *listener, const struct listener_config *registry,
                                    struct request *request)
 {
-    struct arena arena;
     if (!admit_actor(security, listener, request)) return REQUEST_DONE;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const Skiff__ActAsRequest *asked =
         request->body.n <= REQUEST_BYTES_MAX ? pb_unpack(&skiff__act_as_request__descriptor, request->body, &arena) : NULL;
     const char *ticket = adopt_acting_user(security, registry, request->connection, asked, &arena);
@@ -127,6 +126,5 @@ enum request_progress act_as_serve(struct node_security *security, const char *l
     } else {
         request_close(request, "a request to act for a user is malformed, or comes twice");
     }
-    arena_deinit(&arena);
     return REQUEST_DONE;
 }

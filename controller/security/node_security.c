@@ -144,9 +144,8 @@ static const struct image_configs *own_stored_settings(const struct node_securit
 static bool update_tls_use(struct node_security *security, const struct tls_use *use, struct setting_places places, bool is_trial,
                            char why[static TLS_REASON_MAX])
 {
-    struct arena arena;
     const char *unfilled = NULL;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     places.arena = &arena;
     places.file = security->config;
     places.unfilled = &unfilled;
@@ -154,7 +153,6 @@ static bool update_tls_use(struct node_security *security, const struct tls_use 
     options.is_of_start = !is_trial && !security->authorizer.is_loaded;
     bool is_good = env_tls_update(security->env, use->tls, &options, is_trial || MUTANT("keystore_stays"), why) == ERR_OK && !unfilled;
     if (unfilled) (void)snprintf(why, TLS_REASON_MAX, "%s", unfilled);
-    arena_deinit(&arena);
     return is_good;
 }
 

@@ -9,14 +9,11 @@
 
 static bool has_same_password(const struct config *config, struct listener_login login)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const char *name = login.principal + strlen("User:");
     const char *used = node_security_plain_password(config, login.listener, name, &arena);
     const char *needed = node_security_plain_password(config, REST_LISTENER_NAME, name, &arena);
-    bool is_same = used && needed && secret_equal(slice_str(used), slice_str(needed));
-    arena_deinit(&arena);
-    return is_same;
+    return used && needed && secret_equal(slice_str(used), slice_str(needed));
 }
 
 static bool has_same_token_rules(const struct config *config, const char *listener)

@@ -197,11 +197,10 @@ static struct slice expand_jaas_value(const char *text, struct slice java_option
 const char *jaas_expand(struct jaas_entry *entry, struct slice java_options, struct arena *arena)
 {
     for (struct jaas_option *option = entry ? entry->options : NULL; option; option = option->next) {
-        struct writer value = {0};
+        LOCAL_WRITER(value, 0);
         if (!strstr((const char *)option->value.p, "${")) continue;
         struct slice missing = expand_jaas_value((const char *)option->value.p, java_options, &value);
         option->value = arena_printf(arena, "%.*s", SLICE_ARG(writer_slice(&value)));
-        writer_deinit(&value);
         if (!slice_is_null(missing))
             return ARENA_TEXT(arena, "${%.*s} cannot be filled in: set that property with -D in KAFKA_OPTS", SLICE_ARG(missing));
     }

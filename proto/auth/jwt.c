@@ -66,13 +66,11 @@ static void add_jwt_key(struct jwt_keys *keys, const json_t *jwk)
 {
     const char *type = json_text_member(jwk, "kty"), *use = json_text_member(jwk, "use");
     struct public_key *key = NULL;
-    struct arena arena;
     if (keys->count == KEYS_MAX || (*use && strcmp(use, "sig") != 0)) return;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     if (strcmp(type, "RSA") == 0) key = public_key_of_rsa(jwk_number(jwk, "n", &arena), jwk_number(jwk, "e", &arena));
     if (strcmp(type, "EC") == 0)
         key = public_key_of_curve(json_text_member(jwk, "crv"), jwk_number(jwk, "x", &arena), jwk_number(jwk, "y", &arena));
-    arena_deinit(&arena);
     if (key)
         keys->items[keys->count++] =
             (struct jwt_key){key, mem_strdup(json_text_member(jwk, "kid")), mem_strdup(json_text_member(jwk, "alg"))};

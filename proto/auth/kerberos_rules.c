@@ -126,16 +126,14 @@ static void write_rule_format(struct slice format, const struct kerberos_name *n
 /* False: the rule does not apply. If that cannot be decided, the name stays empty, so that no later rule gives one. */
 static bool apply_kerberos_rule(const struct kerberos_rule *rule, const struct kerberos_name *name, struct writer *out)
 {
-    struct writer text;
     if (rule->part_count != name->part_count) return false;
-    writer_init(&text, 64);
+    LOCAL_WRITER(text, 64);
     write_rule_format(rule->format, name, &text);
     enum name_match match = writer_size(&text) > PRINCIPAL_BYTES_MAX ? NAME_UNDECIDED : NAME_MATCHES;
     if (match == NAME_MATCHES && rule->filter.code) match = name_pattern_match(&rule->filter, writer_slice(&text));
     if (match == NAME_MATCHES && rule->substitution.code) name_pattern_replace(&rule->substitution, writer_slice(&text), out);
     if (match == NAME_MATCHES && !rule->substitution.code) writer_bytes(out, writer_slice(&text));
     name_change_case(rule->letter_case, out);
-    writer_deinit(&text);
     return match != NAME_DIFFERS;
 }
 

@@ -117,14 +117,12 @@ bool scram_check_initial(struct slice list, char reason[static SETTING_REASON_MA
 {
     const char *wrong = list.n > 0 && !crypto_load() ? CRYPTO_MISSING : NULL;
     struct scram_user user;
-    struct arena arena;
     int count = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     for (; !wrong && list.n > 0; count++) {
         wrong = scram_take_user(&list, &arena, &user);
         if (!wrong && !scram_is_storable_name(user.name)) wrong = "it has no name";
     }
-    arena_deinit(&arena);
     if (wrong) (void)snprintf(reason, SETTING_REASON_MAX, "user %d: %s", count, wrong);
     return !wrong;
 }

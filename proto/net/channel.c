@@ -490,15 +490,13 @@ static enum err decode_typed_response(const struct typed_call *call, struct slic
 static void on_typed_response(struct channel_call *raw, enum err err, struct buf *, struct slice body, int64_t now_us)
 {
     struct typed_call *call = CONTAINER_OF(raw, struct typed_call, call);
-    struct arena scratch;
-    arena_init(&scratch, SIZE_MAX);
+    LOCAL_ARENA(scratch, SIZE_MAX);
     struct arena *arena = call->arena ? call->arena : &scratch;
     size_t cap = arena->cap;
     void *response = NULL;
     if (!err) err = decode_typed_response(call, call->arena ? arena_copy(arena, body) : body, arena, &response);
     arena->cap = cap;
     call->done(call, err, err ? NULL : response, now_us);
-    arena_deinit(&scratch);
 }
 
 enum err channel_request(struct channel *channel, struct typed_call *call, const void *request, int64_t timeout_us)

@@ -146,11 +146,9 @@ enum sasl_verdict login_on_answer(struct login *login, struct slice body, const 
 {
     if (slice_is_null(login->message)) return SASL_REFUSED; /* nothing was sent yet */
     enum sasl_verdict verdict = SASL_GOES_ON;
-    struct arena arena;
-    arena_init(&arena, codec_decode_budget(body.n));
+    LOCAL_ARENA(arena, codec_decode_budget(body.n));
     struct slice wrong =
         login->has_mechanism ? take_sasl_answer(login, body, &arena, &verdict, lifetime_ms) : take_handshake_answer(login, body, &arena);
-    arena_deinit(&arena);
     if (slice_is_null(wrong)) return verdict;
     complain_of_login(login, peer, wrong);
     return SASL_REFUSED;

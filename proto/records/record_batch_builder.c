@@ -106,12 +106,10 @@ static void fill_header(const struct record_batch_builder *b, int32_t span, uint
                                       .producer_epoch = b->spec.producer_epoch,
                                       .base_sequence = b->spec.base_sequence,
                                       .count = b->count};
-    struct writer h;
-    writer_init(&h, RECORD_BATCH_HEADER);
+    LOCAL_WRITER(h, RECORD_BATCH_HEADER);
     write_batch_header(&head, size, &h);
     ASSERT(writer_size(&h) == RECORD_BATCH_HEADER);
     memcpy(batch, writer_slice(&h).p, RECORD_BATCH_HEADER);
-    writer_deinit(&h);
     record_batch_set_crc(batch, size);
 }
 

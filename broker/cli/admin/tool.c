@@ -112,9 +112,8 @@ bool tool_parse_node_id(struct tool *tool, size_t word, int32_t *id)
 
 int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *tool))
 {
-    struct arena arena;
     int status = CLI_OK;
-    arena_init(&arena, ARENA_BYTES_MAX);
+    LOCAL_ARENA(arena, ARENA_BYTES_MAX);
     tool->arena = &arena;
     tool->failure_status = CLI_FAILED;
     tool->json.print = terminal_print_json;
@@ -127,7 +126,6 @@ int tool_run(struct tool *tool, int argc, char **argv, bool (*act)(struct tool *
     if (status == CLI_OK && tool->client) admin_await_changes(tool->client);
     if (fflush(stdout) != 0 || ferror(stdout)) status = cli_failed(&tool->command, "cannot write the output: %s", strerror(errno));
     if (tool->client) client_destroy(tool->client);
-    arena_deinit(&arena);
     tool->arena = NULL;
     return status;
 }

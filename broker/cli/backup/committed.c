@@ -149,14 +149,12 @@ static bool warn_of_truncated_offsets(struct job *job, struct offset_with_epoch 
 bool committed_save(struct job *job, Skiff__Backup *backup, struct topic_route *routes)
 {
     struct group_to_save group = {.backup = backup};
-    struct writer names;
-    writer_init(&names, 0);
+    LOCAL_WRITER(names, 0);
     bool ok = job_run(job, step_list_groups, &names);
     for (struct reader r = reader_make(writer_slice(&names)); ok && r.left > 0;) {
         group.name = reader_bytes(&r, reader_uvarint32(&r));
         ok = job_run(job, step_save_group, &group);
     }
-    writer_deinit(&names);
     ok = ok && warn_of_truncated_offsets(job, group.with_epoch, group.with_epoch_count, routes);
     mem_free(group.with_epoch);
     return ok || job_fail(job, "committed offsets (--no-offsets leaves them out): %s", job->reason);

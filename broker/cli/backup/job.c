@@ -78,8 +78,7 @@ static void look_up_brokers_again(struct job *job)
 {
     size_t count = 0;
     const struct client_node *nodes = client_nodes(job->client, &count);
-    struct writer list;
-    writer_init(&list, 0);
+    LOCAL_WRITER(list, 0);
     for (size_t i = 0; count > 0 && i < 2 * count; i++) {
         size_t at = (job->connects + i) % count;
         if (nodes[at].is_silent != (i >= count)) continue;
@@ -89,7 +88,6 @@ static void look_up_brokers_again(struct job *job)
     writer_bytes(&list, slice_str(job->options->bootstrap));
     writer_u8(&list, 0);
     (void)look_up_brokers(job, (const char *)writer_slice(&list).p);
-    writer_deinit(&list);
 }
 
 bool job_run(struct job *job, job_step_fn *step, void *context)

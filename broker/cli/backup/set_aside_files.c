@@ -138,10 +138,9 @@ char *set_aside_list_files(const char *directory)
 {
     const struct backup_options options = {.directory = directory};
     struct set_aside aside;
-    struct writer list;
     struct job job;
     job_init(&job, &options);
-    writer_init(&list, 0);
+    LOCAL_WRITER(list, 0);
     bool ok = set_aside_open(&job, &aside);
     if (!ok) (void)fprintf(stderr, "skiff set-aside: %s\n", job.reason);
     for (size_t i = 0; ok && i < aside.path_count; i++) {
@@ -154,7 +153,6 @@ char *set_aside_list_files(const char *directory)
         writer_bytes(&list, slice_str(aside.paths[i]));
     }
     char *text = writer_slice(&list).n > 0 ? mem_strndup((const char *)writer_slice(&list).p, writer_slice(&list).n) : NULL;
-    writer_deinit(&list);
     job_deinit(&job);
     return text;
 }

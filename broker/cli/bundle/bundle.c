@@ -78,10 +78,9 @@ static void add_tar_member(struct writer *archive, const char *name, struct slic
 static void add_bundle_file(struct bundle *bundle, const char *name, const char *source, struct slice text, const char *failure)
 {
     const struct credentials *own = credentials_get();
-    struct writer redacted = {0};
+    LOCAL_WRITER(redacted, 0);
     redact_text(text, own ? own->login.password : NULL, &redacted);
     if (text.n) add_tar_member(&bundle->archive, name, writer_slice(&redacted));
-    writer_deinit(&redacted);
     NAMES_ADD(&bundle->index, "%-24s %s%s%s\n", name, source, failure ? ": " : "", failure ? failure : "");
     if (failure) names_add(&bundle->missing, name);
 }
@@ -153,7 +152,7 @@ static void add_node_metrics(struct bundle *bundle, const struct client_node *no
 static bool add_log_file(struct bundle *bundle, size_t index)
 {
     const char *path = bundle->logs.at[index];
-    struct writer bytes = {0};
+    LOCAL_WRITER(bytes, 0);
     FILE *file = fopen(strcmp(path, "-") == 0 ? "/dev/stdin" : path, "re");
     bool is_cut = file && fseek(file, -PART_BYTES_MAX, SEEK_END) == 0;
     int error = file ? text_file_drain(file, PART_BYTES_MAX, &bytes) : errno;
@@ -162,7 +161,6 @@ static bool add_log_file(struct bundle *bundle, size_t index)
     if (!error)
         add_bundle_file(bundle, TEXT_OF(bundle->tool.arena, "log-%zu.txt", index + 1), path, text,
                         !is_cut && text.n > PART_BYTES_MAX ? "only its first 16 MiB" : NULL);
-    writer_deinit(&bytes);
     return !error || TOOL_FAIL(&bundle->tool, "cannot read %s: %s", path, strerror(error));
 }
 
@@ -215,7 +213,7 @@ static void report_bundle(struct bundle *bundle, const char *path, size_t size)
 
 static bool save_bundle(struct bundle *bundle, const char *path)
 {
-    struct writer packed = {0};
+    LOCAL_WRITER(packed, 0);
     enum err err = compression_compress(COMPRESSION_GZIP, writer_slice(&bundle->archive), &packed);
     ASSERT(err == ERR_OK);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -223,7 +221,6 @@ static bool save_bundle(struct bundle *bundle, const char *path)
     size_t size = writer_size(&packed);
     int error = file && fwrite(writer_slice(&packed).p, 1, size, file) == size ? 0 : errno;
     if (file && fclose(file) != 0 && !error) error = errno;
-    writer_deinit(&packed);
     if (error && fd >= 0) (void)unlink(path);
     if (!error) report_bundle(bundle, path, size);
     return !error || TOOL_FAIL(&bundle->tool, "cannot write %s: %s", path, strerror(error));

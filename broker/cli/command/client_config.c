@@ -41,9 +41,6 @@ bool client_config_use(const struct cli_command *command, const char *given)
 {
     const char *path = client_config_path(given);
     struct property_list list = {0};
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    bool is_good = !path || client_config_read(command, path, &arena, &list);
-    arena_deinit(&arena);
-    return is_good;
+    LOCAL_ARENA(arena, SIZE_MAX);
+    return !path || client_config_read(command, path, &arena, &list);
 }

@@ -198,13 +198,11 @@ static bool parse_option_number(const struct cli_command *command, const struct 
 
 bool cli_parse_time(const struct cli_command *command, const char *text, int64_t *ms)
 {
-    struct arena arena;
     int64_t now_ms = units_clock_us(CLOCK_REALTIME) / 1000;
     if (!units_parse_time(slice_str(text), now_ms, ms)) return false;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const char *note = units_future_note(&arena, *ms, now_ms);
     if (note) cli_note(command, "%s", note);
-    arena_deinit(&arena);
     return true;
 }
 

@@ -10,10 +10,9 @@
 /* Takes the reference. */
 static void send_catalog_json(json_t *json)
 {
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     doc_write(json, &text);
     terminal_print_json(writer_slice(&text), true);
-    writer_deinit(&text);
     doc_unref(json);
 }
 

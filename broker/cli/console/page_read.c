@@ -151,16 +151,14 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
 /* A partition without a leader keeps the place at which the scan was to begin. */
 static struct slice spell_cursor(struct page_job *job, const struct record_scan *scan, const struct read_plan *plan, bool is_next)
 {
-    struct writer cursor = {0};
+    LOCAL_WRITER(cursor, 0);
     for (size_t i = 0; i < scan->range_count; i++) {
         const struct scan_range *range = &scan->ranges[i];
         struct slice place = (scan->picks.wants_newest ? plan->to : plan->from)[i].words;
         if (range->row->end != ROW_UNKNOWN) place = arena_printf(job->arena, "%lld", (long long)(is_next ? range->to : range->from));
         writer_bytes(&cursor, arena_printf(job->arena, "%s%d:%.*s", i ? "," : "", range->row->partition, SLICE_ARG(place)));
     }
-    struct slice text = arena_copy(job->arena, writer_slice(&cursor));
-    writer_deinit(&cursor);
-    return text;
+    return arena_copy(job->arena, writer_slice(&cursor));
 }
 
 static void put_scan_cursors(struct page_job *job, const struct record_scan *scan, const struct read_plan *plan)

@@ -30,10 +30,9 @@ static unsigned status_of_registry(long status)
 /* Takes `body`, which may be NULL. Returns NULL if the job has failed. */
 static const struct registry_response *call_page_registry(struct page_job *job, const char *method, const char *path, json_t *body)
 {
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     if (body) doc_write(body, &text);
     const struct registry_response *response = registry_request(page_registry(job), method, path, body ? writer_slice(&text) : SLICE_NULL);
-    writer_deinit(&text);
     doc_unref(body);
     if (response->json) return response;
     if (registry_is_absent(job->registry))

@@ -93,13 +93,12 @@ static void print_fault_rules(struct arena *arena, const struct fault_result *re
     struct table table;
     table_begin(&table, arena, "ID,HITS,RULE");
     for (size_t i = 0; i < result->rule_count; i++) {
-        struct writer text = {0};
+        LOCAL_WRITER(text, 0);
         struct json json = json_members(&text);
         fault_json_put_fields(&json, &result->rules[i].rule->base);
         table_put_number(&table, result->rules[i].id);
         table_put_number(&table, result->rules[i].hits);
         table_put(&table, arena_printf(arena, "{%.*s}", SLICE_ARG(writer_slice(&text))));
-        writer_deinit(&text);
     }
     table_print(&table);
 }

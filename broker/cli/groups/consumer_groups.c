@@ -242,12 +242,10 @@ static int run_groups(struct group_options *options)
 
 int command_consumer_groups(int argc, char **argv)
 {
-    struct arena arena;
     struct group_options options;
     int status = CLI_OK;
-    arena_init(&arena, OPTIONS_BYTES_MAX);
+    LOCAL_ARENA(arena, OPTIONS_BYTES_MAX);
     if (group_options_parse(argc, argv, &arena, &options, &status))
         status = options.action == GROUP_OPTION_VALIDATE_REGEX ? validate_topic_pattern(&options) : run_groups(&options);
-    arena_deinit(&arena);
     return status;
 }

@@ -148,8 +148,7 @@ static int64_t *measure_planned_topics(const struct link_plan *plan)
     struct link_run *run = plan->run;
     int64_t *sums = arena_calloc(run->arena, plan->count, sizeof *sums);
     struct topic_offsets *sizes = arena_calloc(run->arena, plan->count, sizeof *sizes);
-    struct map by_name;
-    map_init(&by_name, 0);
+    LOCAL_MAP(by_name, 0);
     for (size_t t = 0; t < plan->count; t++) {
         sizes[t] = plan->starts[t];
         sizes[t].of = arena_calloc(run->arena, (size_t)sizes[t].count, sizeof *sizes[t].of);
@@ -162,7 +161,6 @@ static int64_t *measure_planned_topics(const struct link_plan *plan)
         CODEC_EACH (dir, response, results)
             CODEC_EACH (topic, dir, topics) note_replica_sizes(map_get(&by_name, topic->name), topic);
     }
-    map_deinit(&by_name);
     for (size_t t = 0; sums && t < plan->count; t++)
         for (int32_t i = 0; i < sizes[t].count; i++) sums[t] = saturating_add_i64(sums[t], sizes[t].of[i]);
     return sums;

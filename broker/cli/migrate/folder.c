@@ -49,12 +49,10 @@ enum err folder_remove(struct env *env, const char *path)
     struct stat status;
     if (lstat(path, &status) != 0) return errno == ENOENT ? ERR_OK : err_of_errno(errno);
     if (!S_ISDIR(status.st_mode)) return env_unlink(env, path);
-    struct arena arena;
     struct folder folder;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     enum err err = folder_list(env, &arena, path, &folder);
     for (size_t i = 0; !err && i < folder.count; i++) err = folder_remove(env, folder_join(&arena, path, folder.entries[i].name));
-    arena_deinit(&arena);
     return err ? err : env_rmdir(env, path);
 }
 

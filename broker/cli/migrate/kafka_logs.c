@@ -57,8 +57,7 @@ static void scan_coordinator_segment(struct coordinator_scan *scan, const char *
 /* Every key is its type, and then the name of the group or the transactional id. */
 static void refuse_foreign_records(struct coordinator_scan *scan, const char *path)
 {
-    struct map named;
-    map_init(&named, 0);
+    LOCAL_MAP(named, 0);
     MAP_FOR_EACH (&scan->foreign, struct slice, key) {
         struct reader r = reader_make(*key);
         int16_t type = reader_i16(&r);
@@ -70,7 +69,6 @@ static void refuse_foreign_records(struct coordinator_scan *scan, const char *pa
                         "%s has a record of type %d for '%.*s', which Skiff cannot read: delete that group or transactional id first", path,
                         type, SLICE_ARG(name));
     }
-    map_deinit(&named);
 }
 
 /* A partition's format has only ever been raised, so the first batch of each segment tells. */

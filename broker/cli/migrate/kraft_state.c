@@ -16,14 +16,11 @@ static void keep_last_record(struct map *map, struct slice key, void *record)
 /* A key of two parts. A null part differs from an empty one. */
 static struct slice join_key(struct kraft_state *state, struct slice first, struct slice second)
 {
-    struct writer w;
-    writer_init(&w, 8 + first.n + second.n);
+    LOCAL_WRITER(w, 8 + first.n + second.n);
     writer_i32(&w, slice_is_null(first) ? -1 : (int32_t)first.n);
     if (first.n) writer_bytes(&w, first);
     if (second.n) writer_bytes(&w, second);
-    struct slice key = arena_copy(&state->arena, writer_slice(&w));
-    writer_deinit(&w);
-    return key;
+    return arena_copy(&state->arena, writer_slice(&w));
 }
 
 /* ---- topics: false if a record does not fit those before it ---- */

@@ -111,16 +111,14 @@ static enum err forget_ending_epochs(struct migration *migration, const struct s
 {
     struct epoch_cache epochs;
     struct buf *text = NULL;
-    struct writer w;
     epoch_cache_init(&epochs);
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     enum err err = file_read_wait(migration->env, log->path, LEADER_EPOCH_FILE, SMALL_FILE_BYTES_MAX, &text);
     if (!err && epoch_cache_parse(&epochs, buf_slice(text)) && epoch_cache_cut_end(&epochs, tail->first)) {
         if (epochs.count == 0) (void)epoch_cache_assign(&epochs, tail->batch.partition_leader_epoch, tail->batch.base_offset);
         epoch_cache_write(&epochs, &w);
         err = file_replace_wait(migration->env, log->path, LEADER_EPOCH_FILE, writer_slice(&w));
     }
-    writer_deinit(&w);
     epoch_cache_deinit(&epochs);
     buf_unref(text);
     return err == ERR_NOT_FOUND ? ERR_OK : err;

@@ -18,23 +18,18 @@
 
 void migration_put_state(struct migration *migration, Skiff__Handover *own, const struct image *image)
 {
-    struct writer state;
-    writer_init(&state, 4096);
+    LOCAL_WRITER(state, 4096);
     snapshot_write(image, &state);
     own->state = handover_bytes(&migration->arena, writer_slice(&state));
     own->cluster_id = pb_lend((const char *)arena_printf(&migration->arena, "%s", image->cluster_id).p);
-    writer_deinit(&state);
 }
 
 enum err migration_write_meta(struct migration *migration, struct migrated_dir *dir)
 {
-    struct writer text;
     (void)snprintf(dir->meta.cluster_id, sizeof dir->meta.cluster_id, "%s", migration->image.cluster_id);
-    writer_init(&text, 256);
+    LOCAL_WRITER(text, 256);
     log_dir_meta_write(&dir->meta, &text);
-    enum err err = file_replace_wait(migration->env, dir->path, CHECKPOINT_META, writer_slice(&text));
-    writer_deinit(&text);
-    return err;
+    return file_replace_wait(migration->env, dir->path, CHECKPOINT_META, writer_slice(&text));
 }
 
 /* ---- reading ---- */

@@ -47,10 +47,9 @@ static int lock_surveyed_dir(struct migration *migration, struct migrated_dir *d
 static bool read_surveyed_meta(struct migration *migration, struct migrated_dir *dir)
 {
     struct buf *file = NULL;
-    struct writer text;
     if (file_read_wait(migration->env, dir->path, CHECKPOINT_META, SMALL_FILE_BYTES_MAX, &file)) return false;
     bool has_kraft = folder_has(migration->dirs[0].path, KRAFT_FOLDER);
-    writer_init(&text, file->size + 1);
+    LOCAL_WRITER(text, file->size + 1);
     for (struct slice rest = buf_slice(file), line, key; str_split(&rest, '\n', &line);) {
         struct slice value = line;
         (void)str_split(&value, '=', &key);
@@ -59,7 +58,6 @@ static bool read_surveyed_meta(struct migration *migration, struct migrated_dir 
         writer_u8(&text, '\n');
     }
     bool is_read = log_dir_meta_parse(&dir->meta, writer_slice(&text));
-    writer_deinit(&text);
     buf_unref(file);
     return is_read;
 }

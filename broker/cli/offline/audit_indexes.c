@@ -124,11 +124,9 @@ void audit_indexes_add(struct audit_indexes *indexes, const struct record_batch 
 static bool write_rebuilt_index(struct audit_indexes *indexes, const char *path, const char *segment_path,
                                 void (*encode)(const struct segment_index *, struct writer *))
 {
-    struct writer w;
-    writer_init(&w, segment_index_bytes(&indexes->rebuilt));
+    LOCAL_WRITER(w, segment_index_bytes(&indexes->rebuilt));
     encode(&indexes->rebuilt, &w);
     int error = audit_replace(&indexes->arena, indexes->partition->path, path, segment_path, writer_slice(&w));
-    writer_deinit(&w);
     if (error) cli_note(indexes->partition->audit->command, "cannot write %s: %s", path, strerror(error));
     return !error;
 }

@@ -22,17 +22,15 @@ static int64_t offset_in_name(const char *name, const char *suffix)
 
 int64_t audit_partition_bytes(const char *path)
 {
-    struct arena arena;
     const char **names = NULL;
     int64_t bytes = -1;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     for (int error = audit_list(&arena, path, &names); !error && *names; names++) {
         struct stat status;
         if (strcmp(*names, CHECKPOINT_PARTITION) == 0) bytes = max_i64(bytes, 0);
         if (offset_in_name(*names, ".log") >= 0 && stat(audit_join(&arena, path, *names), &status) == 0)
             bytes = saturating_add_i64(max_i64(bytes, 0), status.st_size);
     }
-    arena_deinit(&arena);
     return bytes;
 }
 
@@ -90,25 +88,22 @@ static const char *fault_of_transactions(struct audit_partition *, struct slice 
 static void audit_small_file(struct audit_partition *partition, const char *name, int64_t offset,
                              const char *(*fault_of)(struct audit_partition *, struct slice))
 {
-    struct arena arena;
     struct slice bytes;
     if (offset < 0 || offset >= partition->settled_end) return;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const char *path = audit_join(&arena, partition->path, name);
     int error = audit_read(&arena, path, &bytes);
     const char *fault = error ? strerror(error) : fault_of(partition, bytes);
     if (fault && error != ENOENT) audit_report(partition->audit, AUDIT_DAMAGE, audit_whole(path), "%s", fault);
-    arena_deinit(&arena);
 }
 
 /* A running node, or a crash, may leave the two files of the last segment apart for a moment, and so may a cleaning. */
 static void audit_seal(struct audit_partition *partition, const char *name)
 {
-    struct arena arena;
     struct slice seal = SLICE_NULL, entries = SLICE_NULL;
     int64_t base_offset = offset_in_name(name, SEAL_SUFFIX);
     if (base_offset < 0) return;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const char *path = (const char *)arena_printf(&arena, "%s/%020lld" ABORTS_SUFFIX, partition->path, (long long)base_offset).p;
     int error = audit_read(&arena, audit_join(&arena, partition->path, name), &seal);
     if (!error) error = audit_read(&arena, path, &entries);
@@ -116,7 +111,6 @@ static void audit_seal(struct audit_partition *partition, const char *name)
         audit_report(partition->audit, partition->is_clean ? AUDIT_DAMAGE : AUDIT_UNSETTLED, audit_whole(path),
                      "%s; the node makes it again from the batches before it uses it",
                      error ? strerror(error) : "it does not fit its seal");
-    arena_deinit(&arena);
 }
 
 static void audit_small_files(struct audit_partition *partition, const char **names)

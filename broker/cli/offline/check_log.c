@@ -271,11 +271,9 @@ static void audit_named_dirs(struct audit *audit, struct arena *arena)
 
 static int run_check_log(struct audit *audit)
 {
-    struct arena arena;
     if (audit->command->word_count == 0) return cli_misused(audit->command, "name a log directory, or the directory of a partition");
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     audit_named_dirs(audit, &arena);
-    arena_deinit(&arena);
     progress_end(audit->progress);
     if (!audit->has_failed || audit->partitions > 0) audit_summarize(audit);
     if (fflush(stdout) != 0 || ferror(stdout)) return cli_failed(audit->command, "cannot write the output: %s", strerror(errno));

@@ -228,13 +228,11 @@ static const char *advice_on_other_nodes(const struct recover_run *run)
 
 static int write_new_quorum(struct recover_run *run)
 {
-    struct writer state;
     uint32_t generation = raft_recovery_next_generation(&run->recovery);
     raft_recovery_salvage(&run->recovery, run->source, &run->image, (struct node_ids){run->lost, run->lost_count}, &run->config);
-    writer_init(&state, 4096);
+    LOCAL_WRITER(state, 4096);
     snapshot_write(&run->image, &state);
     enum err err = raft_recovery_commit(&run->recovery, writer_slice(&state));
-    writer_deinit(&state);
     if (err != ERR_OK)
         return cli_failed(run->command, "cannot write to %s: %s: fix that, and run this again", run->dirs.controller, err_text(err));
     (void)printf(

@@ -111,10 +111,9 @@ static void put_damaged_partition(struct table *table, const struct config *conf
 
 void recover_report_partitions(const struct image *image, const struct config *config, struct node_ids lost)
 {
-    struct arena arena;
     struct table table;
     int64_t whole = 0, too_few = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     table_begin(&table, &arena, "PARTITION,REPLICAS,OFFSETS HERE,OFFSETS LOST");
     MAP_FOR_EACH (&image->topics, struct image_topic, topic) {
         if (topic_allows_unclean(image, topic, config))
@@ -142,5 +141,4 @@ void recover_report_partitions(const struct image *image, const struct config *c
                      "`kafka-leader-election --election-type unclean`, or with unclean.leader.election.enable=true for the topic:\n\n");
         table_print(&table);
     }
-    arena_deinit(&arena);
 }

@@ -70,15 +70,13 @@ static void note_stored_entry(void *is_used, const char *name, bool is_directory
 static int format_storage(const struct storage_run *run, const char *path)
 {
     struct log_dir_meta meta = {.node_id = config_node_id(run->config), .directory_id = env_random_uuid(run->env), .broker_epoch = -1};
-    struct writer text;
     bool is_used = false;
     memcpy(meta.cluster_id, run->cluster_id, sizeof run->cluster_id);
-    writer_init(&text, 256);
+    LOCAL_WRITER(text, 256);
     log_dir_meta_write(&meta, &text);
     enum err err = env_mkdir(run->env, path);
     if (!err) err = env_list(run->env, path, note_stored_entry, &is_used);
     if (!err && !is_used) err = file_replace_wait(run->env, path, CHECKPOINT_META, writer_slice(&text));
-    writer_deinit(&text);
     if (err) return cli_failed(run->command, "cannot write to %s: %s: change its owner, or choose other log.dirs", path, err_text(err));
     (void)printf("Formatting %s: not needed, ok. %s%s.\n", path, is_used ? "It stays as it is" : "The cluster gets the id ",
                  is_used ? "" : run->cluster_id);
@@ -147,16 +145,14 @@ static const char *salt_first_users(const struct storage_run *run, struct writer
 static int store_first_users(const struct storage_run *run)
 {
     struct slice dirs = config_log_dirs(run->config), first = SLICE_NULL;
-    struct writer text;
     (void)str_split(&dirs, ',', &first);
     const char *path = (const char *)arena_printf(&run->config->arena, "%.*s", SLICE_ARG(str_trim(first))).p;
-    writer_init(&text, 256);
+    LOCAL_WRITER(text, 256);
     const char *wrong = salt_first_users(run, &text);
     enum err err = wrong ? ERR_OK : env_mkdir(run->env, path);
     mode_t before = umask(077);
     if (!wrong && !err) err = file_replace_wait(run->env, path, FIRST_USERS_FILE, writer_slice(&text));
     (void)umask(before);
-    writer_deinit(&text);
     if (wrong) return cli_failed(run->command, "--add-scram: %s", wrong);
     return err ? cli_failed(run->command, "cannot write to %s: %s: change its owner, or choose other log.dirs", path, err_text(err))
                : CLI_OK;

@@ -74,11 +74,9 @@ void json_text_unescape(struct slice escaped, struct writer *out)
 struct slice json_text_unescaped(struct arena *arena, struct slice escaped)
 {
     if (!memchr(escaped.p, '\\', escaped.n)) return escaped;
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     json_text_unescape(escaped, &text);
-    struct slice copy = arena_copy(arena, writer_slice(&text));
-    writer_deinit(&text);
-    return copy;
+    return arena_copy(arena, writer_slice(&text));
 }
 
 /* ---- syntax: these return the end of what begins at `at`, or NULL. Calls would take most of a scan's time. ---- */

@@ -115,7 +115,7 @@ static long long number_of_place(const struct copy_progress *progress, struct co
 /* The records with this outcome, as in "3-7, 9". Failures behind the last written record need no mention. Empty if there are none. */
 static const char *list_copy_failures(struct copy_progress *progress, enum copy_outcome outcome, size_t ranges_max)
 {
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     size_t ranges = 0;
     const struct copy_failure *all = progress->failures;
     for (size_t first = 0, last = 0; first < progress->failure_count; first = ++last) {
@@ -129,9 +129,7 @@ static const char *list_copy_failures(struct copy_progress *progress, enum copy_
         if (last > first) writer_bytes(&text, arena_printf(&progress->arena, "-%lld", number_of_place(progress, all[last].place)));
     }
     if (ranges > ranges_max) writer_bytes(&text, arena_printf(&progress->arena, " and %zu more that the file lists", ranges - ranges_max));
-    const char *list = arena_text(&progress->arena, writer_slice(&text));
-    writer_deinit(&text);
-    return list;
+    return arena_text(&progress->arena, writer_slice(&text));
 }
 
 static const char *describe_written_input(struct copy_progress *progress, size_t ranges_max)

@@ -28,11 +28,8 @@ static const char *put_chain_into_file(struct console *console, const char *chai
 
 static bool is_in_truststore(const struct console *console, struct slice der)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    bool is_there = strstr(console->trusted, ARENA_TEXT(&arena, "-%s-", base64_encode(&arena, BASE64_PADDED, der).p)) != NULL;
-    arena_deinit(&arena);
-    return is_there;
+    LOCAL_ARENA(arena, SIZE_MAX);
+    return strstr(console->trusted, ARENA_TEXT(&arena, "-%s-", base64_encode(&arena, BASE64_PADDED, der).p)) != NULL;
 }
 
 /* librdkafka trusts only roots, and Java every certificate of the truststore. OpenSSL calls this on the connection's thread, for each fault

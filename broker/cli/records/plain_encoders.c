@@ -47,13 +47,11 @@ static bool encode_plain_hex(struct slice json, struct writer *out)
 
 struct slice plain_encode(enum decoder_kind kind, struct slice json, struct arena *arena)
 {
-    struct writer out = {0};
+    LOCAL_WRITER(out, 0);
     bool fits = kind == DECODER_JSON;
     if (kind == DECODER_JSON) json_text_compact(json, false, &out);
     if (kind >= DECODER_SHORT && kind <= DECODER_LONG) fits = encode_plain_integer(json, 2u << (kind - DECODER_SHORT), &out);
     if (kind == DECODER_FLOAT || kind == DECODER_DOUBLE) fits = encode_plain_real(json, kind == DECODER_FLOAT, arena, &out);
     if (kind == DECODER_HEX) fits = encode_plain_hex(json, &out);
-    struct slice bytes = fits ? arena_copy(arena, writer_slice(&out)) : SLICE_NULL;
-    writer_deinit(&out);
-    return bytes;
+    return fits ? arena_copy(arena, writer_slice(&out)) : SLICE_NULL;
 }

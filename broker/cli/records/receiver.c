@@ -57,7 +57,7 @@ static bool note_partition_end(struct receiver *receiver, const char *topic, int
 /* POSIX lacks Java's \d and (?: ). Before Kafka 2.0 a comma meant "or"; no topic has one in its name. */
 bool receiver_compile_pattern(struct console *console, const char *pattern, regex_t *expression)
 {
-    struct writer posix = {0};
+    LOCAL_WRITER(posix, 0);
     bool is_in_class = false, is_in_count = false;
     for (const char *at = pattern; *at; at++) {
         struct slice piece = slice_make(at, *at == '\\' && at[1] ? 2 : 1);
@@ -71,7 +71,6 @@ bool receiver_compile_pattern(struct console *console, const char *pattern, rege
         writer_bytes(&posix, piece);
     }
     int error = regcomp(expression, CONSOLE_TEXT(console, "^(%.*s)$", SLICE_ARG(writer_slice(&posix))), REG_EXTENDED | REG_NOSUB);
-    writer_deinit(&posix);
     if (!error) return true;
     char why[CONSOLE_ERROR_MAX];
     (void)regerror(error, expression, why, sizeof why);

@@ -125,11 +125,9 @@ static void read_downloaded_part(struct input_parser *p, const struct slice *mem
 static bool has_json_checksum(struct slice json, int64_t checksum)
 {
     if (!json.p || checksum < 0) return false;
-    struct writer compact = {0};
+    LOCAL_WRITER(compact, 0);
     json_text_compact(json, false, &compact);
-    bool is_equal = crc32c(writer_slice(&compact)) == checksum;
-    writer_deinit(&compact);
-    return is_equal;
+    return crc32c(writer_slice(&compact)) == checksum;
 }
 
 static struct input_part read_input_part(struct input_parser *p, enum part_side side, const struct slice *members)

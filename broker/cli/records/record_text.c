@@ -201,12 +201,10 @@ static void put_layout_text(const struct layout_output *output, const struct tex
     for (size_t i = 0; piece->style == STYLE_HEX && i < bytes.n; i++)
         writer_bytes(output->out, slice_make((char[]){"0123456789abcdef"[bytes.p[i] >> 4], "0123456789abcdef"[bytes.p[i] & 15]}, 2));
     if (piece->style != STYLE_BASE64 && piece->style != STYLE_BASE64_RAW) return;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct slice text = base64_encode(&arena, BASE64_PADDED, bytes);
     while (piece->style == STYLE_BASE64_RAW && text.n > 0 && text.p[text.n - 1] == '=') text.n--;
     writer_bytes(output->out, text);
-    arena_deinit(&arena);
 }
 
 /* %s is filled in first, because strftime() would take the time for a local one there. */
@@ -284,10 +282,8 @@ static void put_layout_reasons(const struct layout_output *output)
 
 static void put_layout_date(const struct layout_output *output, const struct plain_record *record)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     writer_bytes(output->out, slice_str(record->timestamp_type ? units_time_text(&arena, record->timestamp) : "-"));
-    arena_deinit(&arena);
 }
 
 static void put_layout_pieces(const struct layout_output *output, const struct text_piece *piece);

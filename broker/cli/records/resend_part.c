@@ -305,16 +305,14 @@ static struct slice show_by_decoder(struct part_task *task)
 {
     enum decoder_kind kind = task->decoder;
     const struct input_part *part = task->part;
-    struct writer shown = {0};
+    LOCAL_WRITER(shown, 0);
     if (kind == DECODER_HEX) writer_u8(&shown, '"');
     bool fits = kind == DECODER_INTERNAL
                     ? decode_internal_record(task->input->topic ? task->input->topic : "", task->input->parts[PART_KEY].bytes,
                                              task->side == PART_KEY ? SLICE_NULL : part->bytes, &shown, &task->error)
                     : decode_without_schema(kind, part->bytes, &shown, &task->error);
     if (kind == DECODER_HEX) writer_u8(&shown, '"');
-    struct slice json = fits ? arena_copy(task->arena, writer_slice(&shown)) : SLICE_NULL;
-    writer_deinit(&shown);
-    return json;
+    return fits ? arena_copy(task->arena, writer_slice(&shown)) : SLICE_NULL;
 }
 
 static bool resend_by_decoder(struct part_task *task)
@@ -337,11 +335,10 @@ static struct slice encode_raw_text(struct part_task *task, struct record_encode
 {
     struct slice text = task->part->bytes, bytes = record_encode(encoder, message, text, &task->error);
     if (bytes.p || decoder_utf8_prefix(text) < text.n || (text.n > 0 && text.p[0] <= 1)) return bytes;
-    struct writer quoted = {0};
+    LOCAL_WRITER(quoted, 0);
     struct value_error error;
     json_put_text(&(struct json){.buffer = &quoted}, NULL, text);
     bytes = record_encode(encoder, message, writer_slice(&quoted), &error);
-    writer_deinit(&quoted);
     return bytes;
 }
 

@@ -62,12 +62,11 @@ static void suggest_subject(struct tool *tool)
 static json_t *try_registry(struct tool *tool, const char *method, const char *path, json_t *body)
 {
     struct schema_tool *own = schema_tool_of(tool);
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     if (body) doc_write(body, &text);
     if (tool->client && strcmp(method, "GET") != 0 && !tool_has(tool, "check")) client_announce_change(tool->client);
     const struct registry_response *response = registry_request(own->registry, method, path, body ? writer_slice(&text) : SLICE_NULL);
     own->status = response->status;
-    writer_deinit(&text);
     doc_unref(body);
     return response->json;
 }

@@ -302,16 +302,14 @@ static bool note_used_folder(void *has_key, struct slice)
 /* A table that was renamed keeps its folder. If a new table shared it, an engine would take each one's files for orphans of the other. */
 static void put_unused_location(struct rest_catalog *rest, const char *topic, json_t *request)
 {
-    struct arena arena; /* a call to the store may renew credentials, which resets the catalog's arena */
     bool is_used = false;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX); /* a call to the store may renew credentials, which resets the catalog's arena */
     const char *location = ARENA_TEXT(&arena, "%s/%s/%s", rest_setting(rest, CONFIG_ICEBERG_WAREHOUSE),
                                       rest_setting(rest, CONFIG_ICEBERG_NAMESPACE), rest_catalog_name_of(topic, &arena));
     /* The list fails if only the catalog has credentials for the store. */
     if (world_list(rest->world, location, "metadata/", "", note_used_folder, &is_used) == ERR_OK && is_used)
         location = ARENA_TEXT(&arena, "%s-%08x", location, (unsigned)rest->world->random(rest->world));
     doc_put_text(request, "location", location);
-    arena_deinit(&arena);
 }
 
 static enum err create_in_rest(struct table_catalog *catalog, const char *topic, json_t *request)

@@ -179,13 +179,11 @@ bool table_runner_run(const struct table_runner *runner)
     for (bool goes_on = runner->count > 0; goes_on;) {
         struct running_table *next = tables;
         struct arena_mark mark = arena_mark(answers);
-        struct arena arena;
         for (size_t i = 1; i < runner->count; i++) next = table_due_ms(&tables[i]) < table_due_ms(next) ? &tables[i] : next;
         if (table_due_ms(next) == INT64_MAX) break;
         if (table_due_ms(next) > steady_now_ms()) sleep_until(table_due_ms(next));
-        arena_init(&arena, SIZE_MAX);
+        LOCAL_ARENA(arena, SIZE_MAX);
         visit_table(runner, next, &arena);
-        arena_deinit(&arena);
         arena_rewind(answers, mark);
         goes_on = !runner->patience_ms || !next->waiting_ms || steady_now_ms() - next->waiting_ms < runner->patience_ms;
     }

@@ -107,9 +107,8 @@ static bool sample_newest_values(struct tool *tool, const char *topic, struct sa
     struct table_tool *own = table_tool_of(tool);
     struct table_world *world = &own->source.warehouse.world;
     struct topic_facts facts;
-    struct arena arena;
     int32_t filled = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     bool is_read = world->describe(world, topic, &arena, &facts);
     for (int32_t p = 0; is_read && p < facts.partition_count; p++) filled += facts.partitions[p].start < facts.partitions[p].end;
     for (int32_t p = 0; is_read && filled > 0 && p < facts.partition_count; p++) {
@@ -122,7 +121,6 @@ static bool sample_newest_values(struct tool *tool, const char *topic, struct sa
             idle = sampling->position.offset == before ? idle + 1 : 0;
         }
     }
-    arena_deinit(&arena);
     if (!is_read) return TOOL_FAIL(tool, "%s cannot be read: %s", topic, world->reason);
     if (sampling->objects == 0)
         return TOOL_FAIL(tool, "none of the %lld newest values of %s is a JSON object", (long long)sampling->others, topic);
@@ -169,12 +167,11 @@ bool table_verb_infer(struct tool *tool)
     bool is_done = table_tool_connect(tool) && sample_newest_values(tool, topic, &sampling);
     if (is_done) {
         json_t *schema = json_inference_schema(&sampling.inference, topic);
-        struct writer text = {0};
+        LOCAL_WRITER(text, 0);
         (void)jansson()->json_dump_callback(schema, print_json_piece, &text,
                                             JSON_ENSURE_ASCII | (tool->is_json ? JSON_COMPACT : JSON_INDENT(2)));
         writer_u8(&text, '\n');
         terminal_print_json(writer_slice(&text), true);
-        writer_deinit(&text);
         is_done = !table_tool_of(tool)->registers || register_inferred_schema(tool, topic, table_json_print(schema, tool->arena));
         doc_unref(schema);
     }

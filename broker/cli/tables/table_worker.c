@@ -116,8 +116,7 @@ int table_worker_main(void)
     off_t size = lseek(STDIN_FILENO, 0, SEEK_END);
     const void *text = size > 0 ? mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, STDIN_FILENO, 0) : MAP_FAILED;
     if (text == MAP_FAILED) return cli_failed(&command, "only a node starts this; `skiff table run` is for people");
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct table_order order = table_order_parse(slice_make(text, (size_t)size), &arena);
     struct worker_login login = {.arena = &arena};
     const char *path = warehouse_setting(&order.warehouse, CONFIG_ICEBERG_COMMAND_CONFIG);
@@ -128,6 +127,5 @@ int table_worker_main(void)
         limit_table_worker(&order, &login);
         status = run_ordered_tables(&order, &login, &folder);
     }
-    arena_deinit(&arena);
     return status;
 }

@@ -193,8 +193,7 @@ void warehouse_confine(const struct warehouse_settings *settings, bool writes, c
     static const char *const TOKENS[] = {"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"};
     const char *readable[READABLE_PATHS_MAX + 1] = {0}, *folder = warehouse_folder(settings);
     size_t count = 0;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     if (folder) readable[count++] = folder;
     if (getenv("HOME")) readable[count++] = ARENA_TEXT(&arena, "%s/.aws", getenv("HOME"));
     for (size_t i = 0; i < ARRAY_COUNT(FILES); i++) count += (readable[count] = getenv(FILES[i])) != NULL;
@@ -203,5 +202,4 @@ void warehouse_confine(const struct warehouse_settings *settings, bool writes, c
     }
     for (; *paths && count < READABLE_PATHS_MAX; paths++) readable[count++] = *paths;
     os_confine_client(readable, writes ? folder : NULL);
-    arena_deinit(&arena);
 }

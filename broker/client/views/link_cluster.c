@@ -177,9 +177,8 @@ static bool list_offsets_at(struct link_cluster *cluster, int32_t broker_id, con
 bool link_cluster_offsets_for(struct link_cluster *cluster, struct topic_offsets *topics, size_t count, int64_t timestamp,
                               enum admin_reader reader)
 {
-    struct map by_name;
     bool is_whole = true;
-    map_init(&by_name, 0);
+    LOCAL_MAP(by_name, 0);
     for (struct topic_offsets *topic = topics; topic < topics + count; topic++) {
         const struct metadata_response_topics *known = source_topic(&cluster->view, slice_str(topic->name));
         topic->count = known ? known->partitions_count : 0;
@@ -192,7 +191,6 @@ bool link_cluster_offsets_for(struct link_cluster *cluster, struct topic_offsets
     MAP_FOR_EACH (&by_name, const struct topic_offsets, topic)
         for (int32_t i = 0; is_whole && i < topic->count; i++)
             if (topic->of[i] == INT64_MIN) is_whole = complain_of_partition(cluster, slice_str(topic->name), i, KAFKA_LEADER_NOT_AVAILABLE);
-    map_deinit(&by_name);
     return is_whole;
 }
 

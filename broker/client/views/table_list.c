@@ -140,20 +140,18 @@ static enum kafka_error read_table_report(struct client *client, const struct me
 enum kafka_error table_list_load(struct client *client, struct slice topic, bool is_thorough, struct listed_table **tables, size_t *count)
 {
     struct metadata_response *metadata = NULL;
-    struct map by_name;
     enum kafka_error error = admin_metadata(client, CLIENT_ANY_NODE, topic.p ? &topic : NULL, topic.p ? 1 : ADMIN_ALL, &metadata);
     *count = 0;
     if (!error && topic.p && metadata->topics_count == 1) error = client_judge(client, metadata->topics->error_code, SLICE_NULL);
     if (error) return error;
     struct listed_table *all = *tables = arena_calloc(client_arena(client), (size_t)metadata->topics_count, sizeof *all);
-    map_init(&by_name, 0);
+    LOCAL_MAP(by_name, 0);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         all[i] = (struct listed_table){metadata->topics[i].name, TABLE_OFF, TABLE_STATUS_UNKNOWN, .lag = -1};
         if (!map_get(&by_name, all[i].topic)) map_put(&by_name, all[i].topic, &all[i]);
     }
     error = read_table_modes(client, all, metadata->topics_count, &by_name);
     if (!error && is_thorough) find_table_groups(client, &by_name);
-    map_deinit(&by_name);
     for (int32_t i = 0; !error && i < metadata->topics_count; i++) {
         if (all[i].mode == TABLE_OFF && all[i].lag < 0) continue;
         error = read_table_report(client, &metadata->topics[i], is_thorough, &all[i]);

@@ -95,12 +95,9 @@ static int32_t tell_epoch_at_risk(const struct known_topic *topic, int32_t parti
 static bool tell_is_linked(const struct group_cluster *cluster, struct slice name)
 {
     const struct image_topic *topic = image_topic_by_name(group_image_of(cluster)->image, name);
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const Skiff__LinkedTopic *linked = topic ? linked_topic_read(topic, &arena) : NULL;
-    bool is_linked = linked && !linked->has_ended;
-    arena_deinit(&arena);
-    return is_linked;
+    return linked && !linked->has_ended;
 }
 
 static int32_t tell_group_setting(const struct group_cluster *cluster, struct slice group_id, enum group_kind kind,

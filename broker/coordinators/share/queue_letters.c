@@ -55,8 +55,7 @@ static void add_letter(const struct queue *queue, struct record_batch_builder *b
 {
     const struct share_span *span = &queue->letters.span;
     bool is_rejected = span->is_rejected || span->deliveries < queue->rules.delivery_limit; /* a loaded state does not say */
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const struct record_header headers[] = {
         {SLICE_LITERAL("__dlq.errors.topic"), slice_str(image_topic_by_id(queue->queues->options.image, queue->key.topic_id)->name)},
         {SLICE_LITERAL("__dlq.errors.partition"), arena_printf(&arena, "%d", queue->key.partition)},
@@ -68,7 +67,6 @@ static void add_letter(const struct queue *queue, struct record_batch_builder *b
     };
     record_batch_builder_add(builder, env_wall_ms(queue->queues->env), original ? original->key : SLICE_NULL,
                              original ? original->value : SLICE_NULL, headers, ARRAY_COUNT(headers));
-    arena_deinit(&arena);
 }
 
 /* Adds the letters that come before `end`, without their originals. Returns whether one for `end` is wanted, too. */

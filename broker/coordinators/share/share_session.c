@@ -75,8 +75,7 @@ static struct share_session *session_of_larger_owner(const struct queues *queues
         size_t amount;
         struct share_session *largest;
     } *totals = mem_calloc(map_count(&queues->sessions) + 1, sizeof *totals), *most = totals;
-    struct map owners;
-    map_init(&owners, queues->seed);
+    LOCAL_MAP(owners, queues->seed);
     MAP_FOR_EACH (&queues->sessions, struct share_session, session) {
         if (memcmp(session->owners, wanting, level * sizeof *wanting) != 0) continue;
         struct owner_total *total = map_get(&owners, MAP_KEY(&session->owners[level]));
@@ -87,7 +86,6 @@ static struct share_session *session_of_larger_owner(const struct queues *queues
     }
     const struct owner_total *own = map_get(&owners, MAP_KEY(&wanting[level]));
     struct share_session *found = most->amount > (own ? own->amount : 0) + wanted ? most->largest : NULL;
-    map_deinit(&owners);
     mem_free(totals);
     return found;
 }

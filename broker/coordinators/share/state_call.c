@@ -19,11 +19,8 @@ static struct coordinator_shell *shell_of_call(const struct state_call *call) { 
 
 int32_t state_key_hash(const struct state_key *key)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    int32_t hash = java_string_hash(state_key_text(key, &arena));
-    arena_deinit(&arena);
-    return hash;
+    LOCAL_ARENA(arena, SIZE_MAX);
+    return java_string_hash(state_key_text(key, &arena));
 }
 
 static void end_state_try(struct state_call *call)

@@ -27,17 +27,14 @@ static bool send_state_message(struct peers *peers, struct peer_call *call, int3
 static bool send_state_write(struct peers *peers, struct peer_call *call, int32_t broker_id, const struct state_request *request)
 {
     ONE_PARTITION(write_share_group_state, request->key);
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     part.state_epoch = request->state_epoch;
     part.skiff_created_ms = request->created_ms;
     part.leader_epoch = request->leader_epoch;
     part.start_offset = request->progress.start;
     part.delivery_complete_count = request->progress.over_count;
     SHARE_RANGES_TO(&part, &request->progress, &arena);
-    bool is_sent = send_state_message(peers, call, broker_id, API_WRITE_SHARE_GROUP_STATE, &message);
-    arena_deinit(&arena);
-    return is_sent;
+    return send_state_message(peers, call, broker_id, API_WRITE_SHARE_GROUP_STATE, &message);
 }
 
 bool state_wire_send(struct peers *peers, struct peer_call *call, int32_t broker_id, const struct state_request *request)

@@ -229,15 +229,13 @@ static void launch_marker_flight(struct txn_markers *m, struct marker_flight *fl
     struct write_txn_markers_request request = {.skiff_broker_id = m->shell->node_id,
                                                 .skiff_broker_epoch = controller_channel_broker_epoch(m->shell->controller),
                                                 .skiff_round = m->round};
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     fill_markers_request(flight, &arena, &request);
     for (int32_t i = 0; i < request.markers_count; i++) add_marker_topic_ids(m->shell->image, &request.markers[i], &arena);
     list_push_back(&m->remote, &flight->node);
     flight->call = (struct peer_call){
         .api_key = API_WRITE_TXN_MARKERS, .api_version = MARKERS_VERSION, .timeout_ms = MARKER_TIMEOUT_MS, .done = on_markers_answered};
     if (!peer_send(m->peers, &flight->call, flight->broker_id, &request)) end_marker_flight(flight, KAFKA_BROKER_NOT_AVAILABLE);
-    arena_deinit(&arena);
 }
 
 static struct marker_flight *marker_flight_to(struct txn_markers *m, struct list *boarding, int32_t broker_id)

@@ -164,8 +164,7 @@ static void judge_acls(struct verdict *verdict, bool is_here)
     const struct acl *lists[] = {verdict->source_acls, verdict->acls};
     const size_t counts[] = {verdict->source_acl_count, verdict->acl_count};
     uint64_t *hashes = arena_calloc(verdict->arena, counts[0] + counts[1], sizeof *hashes), *next = hashes + counts[!is_here];
-    struct map seen;
-    map_init(&seen, verdict->groups.seed);
+    LOCAL_MAP(seen, verdict->groups.seed);
     for (size_t i = 0; i < counts[!is_here]; i++) hashes[i] = link_acl_hash(&lists[!is_here][i]);
     link_acls_put_hashes(&seen, hashes, counts[!is_here]);
     for (size_t i = 0; i < counts[is_here]; i++, next++) {
@@ -175,7 +174,6 @@ static void judge_acls(struct verdict *verdict, bool is_here)
         verdict_add_difference(
             verdict, (struct difference){DIFFERENCE_ACL, .partition = VERDICT_NONE, .acl = &lists[is_here][i], .is_only_here = is_here});
     }
-    map_deinit(&seen);
 }
 
 void verdict_judge(struct verdict *verdict)

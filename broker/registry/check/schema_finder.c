@@ -283,8 +283,7 @@ static void answer_schema_query(struct finder_state *state, struct schema_lookup
     char name[SCHEMA_NAME_MAX];
     struct slice reason = SLICE_NULL;
     struct schema_source source;
-    struct arena scratch;
-    arena_init(&scratch, SIZE_MAX);
+    LOCAL_ARENA(scratch, SIZE_MAX);
     schema_key_print(&query->key, name);
     const struct subject_version *version = catalog_find_for_record(&state->topic.catalog, query->key.id, query->key.id < 0 ? name : NULL,
                                                                     (const char *)query->key.subject.p, &scratch, &reason);
@@ -298,7 +297,6 @@ static void answer_schema_query(struct finder_state *state, struct schema_lookup
     } else if (is_fresh) {
         query->refusal = arena_text(&lookup->arena, reason);
     }
-    arena_deinit(&scratch);
 }
 
 /* `is_fresh`: a round has begun and ended since the lookup came. A catalog that was never whole may lack a deletion, and is not used. */

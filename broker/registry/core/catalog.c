@@ -39,10 +39,9 @@ static struct buf *chain_key_of_target(const char *subject, int32_t number)
 
 static struct buf *chain_key_of_body(const struct catalog *catalog, const char *subject, const json_t *body)
 {
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     doc_write(body, &text);
     struct fingerprint print = catalog_fingerprint(catalog, writer_slice(&text));
-    writer_deinit(&text);
     return make_chain_key('b', MAP_KEY(&print), subject_context(subject));
 }
 
@@ -145,8 +144,7 @@ static size_t weigh_json(json_t *value)
 static void link_references(struct catalog *catalog, struct subject_version *version)
 {
     const json_t *references = doc_get(version->body, "references");
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     for (size_t i = 0; i < doc_size(references); i++) {
         const char *target = doc_text(doc_at(references, i), "subject");
         int32_t number = 0;
@@ -155,7 +153,6 @@ static void link_references(struct catalog *catalog, struct subject_version *ver
         link_version(catalog, version, chain_key_of_target(target, number));
         version->bytes += VALUE_BYTES + strlen(target);
     }
-    arena_deinit(&arena);
 }
 
 static void add_to_subject(struct catalog *catalog, const char *name, struct subject_version *version)

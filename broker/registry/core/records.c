@@ -93,11 +93,9 @@ static bool apply_setting_record(struct catalog *catalog, enum setting_kind kind
 static bool apply_context_record(struct catalog *catalog, const struct stored_record *record)
 {
     const char *name = doc_text(record->key, "context");
-    struct arena arena;
     if (!name || name[0] != '.' || !name[1] || strchr(name, ':')) return false;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     catalog_open_context(catalog, (const char *)arena_printf(&arena, ":%s:", name).p)->is_listed = record->value != NULL;
-    arena_deinit(&arena);
     return true;
 }
 

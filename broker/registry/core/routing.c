@@ -390,11 +390,10 @@ static bool read_rest_body(struct rest_call *call, const struct rest_route *rout
     if (route->method[0] != 'P' || route->serve == serve_root) return true;
     if (request->content_type && !is_media_type_of_json(request->content_type))
         return rest_refuse(call, REGISTRY_WRONG_MEDIA_TYPE, "Send the header Content-Type: " REGISTRY_MEDIA_TYPE ", or application/json.");
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     if (request->body.n > 0) (void)charset_decode(request->body, &text);
     call->body = rest_keep(call, doc_parse_object(writer_slice(&text)));
     struct slice cause = call->body ? SLICE_NULL : doc_explain_refusal(writer_slice(&text), &call->arena);
-    writer_deinit(&text);
     return call->body ||
            rest_refuse(call, request->body.n > 0 ? REGISTRY_BAD_REQUEST : REGISTRY_UNPROCESSABLE,
                        "The body %.*s. Send a JSON object. A schema is a string in it: {\"schema\": \"...\"}.", SLICE_ARG(cause));

@@ -181,8 +181,7 @@ static bool is_member_empty(const struct member *member, const json_t *value)
 json_t *shape_tidy(const struct shape *shape, json_t *object, const char **misfit)
 {
     json_t *tidy = doc_object();
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     for (const struct member *member = shape->members; member < shape->members + shape->count; member++) {
         json_t *value = doc_get(object, member->name);
         if (!value || is_member_empty(member, value)) {
@@ -195,7 +194,6 @@ json_t *shape_tidy(const struct shape *shape, json_t *object, const char **misfi
         if (member->kind == MEMBER_MARK && json_is_false(made)) continue;
         doc_put(tidy, member->name, made ? made : json_incref(value));
     }
-    arena_deinit(&arena);
     return tidy;
 }
 

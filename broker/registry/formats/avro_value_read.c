@@ -152,13 +152,12 @@ static bool avro_print_bytes(struct value_codec *codec, const struct avro_type *
         if (avro_is_typed_by_person(bytes))
             return value_refuse(codec, "this decimal is empty or was written as text, not as an unscaled integer");
     }
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     for (size_t i = 0; i < bytes.n && i <= VALUE_OUTPUT_MAX; i++) {
         uint8_t character[4];
         writer_bytes(&text, slice_make(character, charset_put_utf8(character, bytes.p[i])));
     }
     value_put_string(codec, writer_slice(&text));
-    writer_deinit(&text);
     return true;
 }
 

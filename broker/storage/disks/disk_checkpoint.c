@@ -50,15 +50,13 @@ static void write_checkpoint_text(const struct log_dir *dir, size_t which, struc
         log_dir_write_inventory(dir, w);
         return;
     }
-    struct writer lines;
     size_t count = 0;
-    writer_init(&lines, 1024);
+    LOCAL_WRITER(lines, 1024);
     for (size_t i = 0; i < used.count; i++) count += write_log_offset(&lines, which, used.logs[i]);
     LIST_FOR_EACH (&dir->unclaimed, node) count += write_log_offset(&lines, which, disk_log_in_dir(node));
     LIST_FOR_EACH (&dir->arriving, node) count += write_log_offset(&lines, which, CONTAINER_OF(node, struct disk_log, in_target));
     checkpoint_write_head(w, count);
     writer_bytes(w, writer_slice(&lines));
-    writer_deinit(&lines);
 }
 
 /* ---- names of deleted logs ---- */
@@ -184,15 +182,13 @@ static void write_checkpoint_with(struct log_dir *dir, size_t which, struct used
     struct log_dir_checkpoint *checkpoint = &dir->checkpoints[which];
     bool is_inventory = which == CHECKPOINT_OF_LOGS;
     if (checkpoint->is_under_way || (is_inventory && log_dir_inventory_stamp(dir) == checkpoint->hash)) return;
-    struct writer w;
-    writer_init(&w, 1024);
+    LOCAL_WRITER(w, 1024);
     write_checkpoint_text(dir, which, used, &w);
     uint64_t hash = is_inventory ? log_dir_inventory_stamp(dir) : map_hash(0, writer_slice(&w));
     if (hash == checkpoint->hash)
         checkpoint->covered = dir->dropped;
     else
         start_checkpoint(dir, which, writer_slice(&w), hash, group);
-    writer_deinit(&w);
 }
 
 static void write_checkpoint(struct log_dir *dir, size_t which)
@@ -255,11 +251,9 @@ bool log_dir_write_checkpoints_wait(struct log_dir *dir)
     bool is_written = true;
     struct used_logs used = find_used_logs(dir);
     for (size_t which = 0; which < LOG_DIR_CHECKPOINTS; which++) {
-        struct writer w;
-        writer_init(&w, 1024);
+        LOCAL_WRITER(w, 1024);
         write_checkpoint_text(dir, which, used, &w);
         is_written &= file_replace_wait(dir->env, dir->path, checkpoint_names[which], writer_slice(&w)) == ERR_OK;
-        writer_deinit(&w);
     }
     mem_free(used.logs);
     return is_written;

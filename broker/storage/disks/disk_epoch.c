@@ -27,13 +27,11 @@ static void end_epoch_write(struct disks *disks, enum err err, int64_t now_us)
 
 static void write_meta_in(struct log_dir *dir)
 {
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     log_dir_meta_write(&dir->meta, &w);
     dir->meta_replace = (struct file_replace){.done = on_meta_written};
     enum err err = dir->is_inventory_due ? ERR_NO_SPACE
                                          : file_replace_start(&dir->meta_replace, dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
-    writer_deinit(&w);
     dir->is_writing_meta = err == ERR_OK;
     if (err != ERR_OK) on_meta_written(&dir->meta_replace, err, env_now_us(dir->env));
 }

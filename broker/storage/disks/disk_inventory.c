@@ -229,11 +229,9 @@ static enum err check_inventory(struct log_dir *dir)
     MAP_FOR_EACH (&dir->absent, struct absent_log, absent)
         if (absent->listed == LISTED_USED) report_lost_log(dir, absent->target);
     if (!is_outdated && !is_missing) return ERR_OK;
-    struct writer w;
-    writer_init(&w, 1024);
+    LOCAL_WRITER(w, 1024);
     log_dir_write_inventory(dir, &w);
     enum err err = file_replace_wait(dir->env, dir->path, INVENTORY_FILE, writer_slice(&w));
-    writer_deinit(&w);
     dir->is_inventory_due = err == ERR_NO_SPACE && is_outdated;
     return err == ERR_NO_SPACE ? ERR_OK : err;
 }

@@ -39,9 +39,8 @@ static enum err settle_hidden_twin(struct disk_log *hidden, struct disk_log *oth
 
 enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t reason_size)
 {
-    struct map hidden;
     enum err err = ERR_OK;
-    map_init(&hidden, 0);
+    LOCAL_MAP(hidden, 0);
     for (size_t i = 0; i < disks->dir_count; i++)
         LIST_FOR_EACH (&disks->dirs[i]->unclaimed, node) {
             struct disk_log *log = disk_log_in_dir(node);
@@ -56,7 +55,6 @@ enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t rea
             err = settle_hidden_twin(twin, log);
             node = list_first(&disks->dirs[i]->unclaimed);
         }
-    map_deinit(&hidden);
     if (err != ERR_OK) (void)snprintf(reason, reason_size, "the second log of a deleted topic cannot be set aside: %s", err_text(err));
     return err;
 }

@@ -430,17 +430,15 @@ static enum err recover_dirs(struct disks *disks, struct log_dir *const *dirs, s
 {
     struct dir_openings openings[LOG_DIRS_MAX] = {0};
     struct claims *claims = mem_calloc(count, sizeof *claims);
-    struct map planned;
     size_t prepared = 0;
     enum err err = ERR_OK;
-    map_init(&planned, env_random64(disks->env));
+    LOCAL_MAP(planned, env_random64(disks->env));
     for (; err == ERR_OK && prepared < count; prepared++) {
         ASSERT(dirs[prepared] != NULL);
         claims[prepared].openings = &openings[prepared];
         err = prepare_dir_recovery(dirs[prepared], &claims[prepared], &planned, reason, reason_size);
         if (err != ERR_OK) err = log_dir_leave_unread(dirs[prepared], err, reason);
     }
-    map_deinit(&planned);
     if (err == ERR_OK) disks_open_logs(disks, openings, count);
     for (size_t i = 0; i < prepared; i++) {
         enum err own = err == ERR_OK && dirs[i]->is_online ? finish_dir_recovery(dirs[i], &claims[i], reason, reason_size) : ERR_OK;

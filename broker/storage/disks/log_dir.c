@@ -23,15 +23,12 @@ bool log_dir_join(const char *directory, const char *name, char path[static PATH
 
 enum err log_dir_write_meta_wait(struct log_dir *dir)
 {
-    struct writer w;
     struct log_dir_meta meta = dir->meta;
     /* Only this process knows of the damage, once the log is cut. If it ends before it registers, the next one must claim nothing. */
     if (dir->has_untold_damage) meta.broker_epoch = -1;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     log_dir_meta_write(&meta, &w);
-    enum err err = file_replace_wait(dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
-    writer_deinit(&w);
-    return err;
+    return file_replace_wait(dir->env, dir->path, CHECKPOINT_META, writer_slice(&w));
 }
 
 enum err log_dir_note_damage(struct log_dir *dir)

@@ -42,12 +42,9 @@ static enum err read_folder_meta(const struct layout_dir *dir, uint32_t shard, s
 
 static enum err write_folder_meta(struct env *env, const char *path, const struct log_dir_meta *meta)
 {
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     log_dir_meta_write(meta, &w);
-    enum err err = file_replace_wait(env, path, CHECKPOINT_META, writer_slice(&w));
-    writer_deinit(&w);
-    return err;
+    return file_replace_wait(env, path, CHECKPOINT_META, writer_slice(&w));
 }
 
 /* ---- the names in a folder ---- */
@@ -124,16 +121,14 @@ static enum err copy_lines(struct env *env, const char *file, const char *from, 
                            struct replica_share share)
 {
     struct line_filter filter = {.share = share};
-    struct writer w;
     writer_init(&filter.lines, 1024);
-    writer_init(&w, 1024);
+    LOCAL_WRITER(w, 1024);
     enum err err = read_lines(env, from, file, &filter);
     bool is_missing = err == ERR_NOT_FOUND;
     if (!err && also && (err = read_lines(env, also, file, &filter)) == ERR_NOT_FOUND) err = ERR_OK;
     checkpoint_write_head(&w, filter.count);
     writer_bytes(&w, writer_slice(&filter.lines));
     if (!err) err = file_replace_wait(env, to, file, writer_slice(&w));
-    writer_deinit(&w);
     writer_deinit(&filter.lines);
     return is_missing ? ERR_OK : err;
 }

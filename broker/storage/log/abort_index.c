@@ -52,12 +52,10 @@ void abort_entries_add(struct writer *entries, struct ended_txn ended)
 
 static uint32_t abort_seal_crc(struct slice entries, int64_t base_offset, int64_t end)
 {
-    struct writer range = {0};
+    LOCAL_WRITER(range, 0);
     writer_i64(&range, base_offset);
     writer_i64(&range, end);
-    uint32_t crc = crc32c_extend(crc32c(entries), writer_slice(&range));
-    writer_deinit(&range);
-    return crc;
+    return crc32c_extend(crc32c(entries), writer_slice(&range));
 }
 
 int64_t abort_seal_end(struct slice seal, struct slice entries, int64_t base_offset)
@@ -166,12 +164,11 @@ static enum err write_sealed_aborts(struct segment *segment, const char *suffix,
 {
     struct abort_index *index = segment->aborts;
     struct slice entries = segment_aborts(segment);
-    struct writer seal = {0};
+    LOCAL_WRITER(seal, 0);
     writer_i64(&seal, segment->next_offset);
     writer_u32(&seal, abort_seal_crc(entries, segment->base_offset, segment->next_offset));
     enum err err = write_abort_file(segment, suffix, entries, index->sealed_end < 0 ? 0 : index->sealed_bytes, set);
     if (!err) err = write_abort_file(segment, seal_suffix, writer_slice(&seal), 0, set);
-    writer_deinit(&seal);
     index->sealed_end = err ? -1 : segment->next_offset;
     index->sealed_bytes = entries.n;
     return err;

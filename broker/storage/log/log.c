@@ -237,8 +237,7 @@ void plog_expire_producers(struct plog *log, int64_t transactional_ms)
 enum err plog_write_metadata(struct plog *log, struct file_set *set)
 {
     struct env_file *file = NULL;
-    struct writer w;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     partition_metadata_write(log->topic_id, &w);
     struct slice text = writer_slice(&w);
     char *path = join_name(log->directory, CHECKPOINT_PARTITION);
@@ -247,7 +246,6 @@ enum err plog_write_metadata(struct plog *log, struct file_set *set)
     if (!err) file_set_add_file(set, file);
     env_file_unref(file);
     mem_free(path);
-    writer_deinit(&w);
     return err;
 }
 

@@ -32,15 +32,13 @@ static bool has_abort_files(const struct abort_index *index)
 
 void plog_update_abort_list(struct plog *log)
 {
-    struct writer w;
     if (!log->txns) return;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     for (uint32_t i = 0; i < log->segment_count; i++)
         if (has_abort_files(log->segments[i]->aborts)) writer_i64(&w, log->segments[i]->base_offset);
     uint32_t crc = crc32c(writer_slice(&w));
     writer_u32(&w, crc);
     if (crc != log->abort_list_crc && write_abort_list(log, writer_slice(&w)) == ERR_OK) log->abort_list_crc = crc;
-    writer_deinit(&w);
 }
 
 static void doubt_listed_segments(struct plog *log, struct slice bytes)

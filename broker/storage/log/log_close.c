@@ -26,11 +26,9 @@ static enum err write_last_index(struct plog *log)
 static enum err write_last_epochs(struct plog *log, struct closing *closing)
 {
     struct env_file *file = NULL;
-    struct writer w;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     epoch_cache_write(&log->epochs, &w);
     enum err err = file_replace_prepare(log->shared->env, log->directory, LEADER_EPOCH_FILE, writer_slice(&w), &file);
-    writer_deinit(&w);
     if (err) return err;
     file_set_add_file(&log->unsynced, file);
     file_set_add_directory(&log->unsynced, log->directory);

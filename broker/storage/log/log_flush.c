@@ -239,13 +239,11 @@ void plog_write_epochs_in(struct plog *log, struct file_replace_group *group)
 {
     if (log->is_failed || log->is_deleted || log->epochs_write || plog_is_busy(log)) return;
     if (log->epochs_missing == INT64_MAX || !log->has_directory) return;
-    struct writer w;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     epoch_cache_write(&log->epochs, &w);
     struct epochs_write *write = mem_alloc(sizeof *write);
     *write = (struct epochs_write){.replace = {.done = on_epochs_written, .group = group}, .log = log, .missing = log->epochs_missing};
     enum err err = file_replace_start(&write->replace, log->shared->env, log->directory, LEADER_EPOCH_FILE, writer_slice(&w));
-    writer_deinit(&w);
     if (err) mem_free(write);
     if (err == ERR_LIMIT || plog_check(log, err)) return; /* without space or a descriptor, the next checkpoint tries again */
     log->epochs_write = write;

@@ -76,13 +76,11 @@ static void write_new_index(struct care_job *job)
     struct env_file *files[INDEX_FILES] = {0};
     enum err err = ERR_OK;
     for (size_t i = 0; !err && i < INDEX_FILES; i++) {
-        struct writer w;
-        writer_init(&w, segment_index_bytes(&job->segment->index));
+        LOCAL_WRITER(w, segment_index_bytes(&job->segment->index));
         index_files[i].write(&job->segment->index, &w);
         struct slice bytes = writer_slice(&w);
         err = care_job_open(job, index_files[i].temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &files[i]);
         if (!err && bytes.n > 0) err = env_pwritev(job->env, files[i], &bytes, 1, 0);
-        writer_deinit(&w);
     }
     if (!err) env_commit(job->env, care_job_then(job, rename_new_index), files, INDEX_FILES, NULL, 0);
     for (size_t i = 0; i < INDEX_FILES; i++) env_file_unref(files[i]);

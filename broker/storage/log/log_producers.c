@@ -66,8 +66,7 @@ enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_se
     char *path = segment_path(log->directory, offset, ".snapshot");
     struct env *env = log->shared->env;
     struct env_file *file = NULL;
-    struct writer w;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     producer_snapshot_write_below(&log->producers, offset, &w);
     struct slice bytes = writer_slice(&w);
     enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
@@ -78,7 +77,6 @@ enum err plog_write_snapshot_at(struct plog *log, int64_t offset, struct file_se
         plog_note_snapshot(log, offset);
     }
     env_file_unref(file);
-    writer_deinit(&w);
     mem_free(path);
     return err == ERR_NO_SPACE ? plog_unlink_file(log, offset, ".snapshot") : err; /* recovery begins with an older one then */
 }

@@ -108,15 +108,12 @@ static void put_save_note(struct writer *w, const struct plog *log, uint32_t cou
 
 static enum err write_save_notes(const struct plog *log, uint32_t count, struct file_set *set)
 {
-    struct writer w;
     char *path = mem_alloc(PATH_BYTES_MAX);
     (void)snprintf(path, PATH_BYTES_MAX, "%s/" SAVED_INDEX_FILE, log->directory);
-    writer_init(&w, NOTE_FILE_BYTES_MAX);
+    LOCAL_WRITER(w, NOTE_FILE_BYTES_MAX);
     put_save_note(&w, log, count);
     put_save_note(&w, log, plog_active(log)->saved_count);
-    enum err err = write_file_end(log->shared->env, path, 0, writer_slice(&w), set);
-    writer_deinit(&w);
-    return err;
+    return write_file_end(log->shared->env, path, 0, writer_slice(&w), set);
 }
 
 /* If space or descriptors are missing, a later save makes up for this one. */

@@ -52,15 +52,13 @@ enum err plog_swap_open(struct plog *log, const struct segment *target, struct e
 static enum err write_swapped_index(struct plog *log, const struct segment *target, const struct swapped_index *kind, struct file_set *set)
 {
     struct env_file *file = NULL;
-    struct writer w;
-    writer_init(&w, segment_index_bytes(&target->index));
+    LOCAL_WRITER(w, segment_index_bytes(&target->index));
     kind->write(&target->index, &w);
     struct slice bytes = writer_slice(&w);
     enum err err = open_swap_file(log, target->base_offset, kind->cleaned, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file);
     if (!err && bytes.n > 0) err = env_pwritev(log->shared->env, file, &bytes, 1, 0);
     if (!err) file_set_add_file(set, file);
     env_file_unref(file);
-    writer_deinit(&w);
     return err;
 }
 

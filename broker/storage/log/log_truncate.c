@@ -348,11 +348,10 @@ static void commit_step(struct plog *log, enum truncation_step step, struct env_
 static enum err write_limit(struct plog *log, int64_t limit, struct env_file **file)
 {
     struct env *env = log->shared->env;
-    struct writer w;
     size_t size = strlen(log->directory) + sizeof RECOVERY_LIMIT_FILE + 1;
     char *path = mem_alloc(size);
     (void)snprintf(path, size, "%s/%s", log->directory, RECOVERY_LIMIT_FILE);
-    writer_init(&w, 32);
+    LOCAL_WRITER(w, 32);
     checkpoint_write_number(&w, limit);
     writer_u8(&w, '\n');
     struct slice text = writer_slice(&w);
@@ -360,7 +359,6 @@ static enum err write_limit(struct plog *log, int64_t limit, struct env_file **f
     log->has_limit = true;
     if (!err) err = env_pwritev(env, *file, &text, 1, 0);
     if (err == ERR_NO_SPACE && *file) err = env_truncate(env, *file, 0);
-    writer_deinit(&w);
     mem_free(path);
     return err;
 }

@@ -149,12 +149,11 @@ struct avro_file_reader {
 /* A block has the encoding of an array's items, so it is read as an array. */
 static const char *read_block(struct avro_file_reader *reader, int64_t count, struct slice block)
 {
-    struct writer array = {0};
-    struct arena values;
+    LOCAL_WRITER(array, 0);
     struct typed_value records = {0};
     struct value_error error;
     const char *why = NULL;
-    arena_init(&values, SIZE_MAX);
+    LOCAL_ARENA(values, SIZE_MAX);
     writer_varint64(&array, count);
     if (!decompress_block(reader->codec_name, block, &array)) why = "a block cannot be decompressed";
     if (count > 0) writer_varint64(&array, 0);
@@ -166,8 +165,6 @@ static const char *read_block(struct avro_file_reader *reader, int64_t count, st
     if (!why) list = make_avro_item(records.type, &records.datum);
     if (!why && avro_item_count(list) != (size_t)count) why = "a block has another number of records than it claims";
     for (size_t i = 0; !why && i < avro_item_count(list); i++) why = reader->take(reader->user, avro_item_at(list, i));
-    arena_deinit(&values);
-    writer_deinit(&array);
     return why;
 }
 
@@ -176,12 +173,11 @@ const char *avro_file_read(struct slice file, struct arena *arena, avro_record_f
     struct reader in = reader_make(file);
     struct slice items = read_container_header(&in, "avro.schema"), marker = reader_bytes(&in, SYNC_BYTES), error = SLICE_NULL;
     if (!items.p || !marker.p) return "it is no Avro file";
-    struct writer text = {0};
+    LOCAL_WRITER(text, 0);
     writer_bytes(&text, SLICE_LITERAL("{\"type\":\"array\",\"items\":"));
     writer_bytes(&text, items);
     writer_u8(&text, '}');
     struct schema *schema = schema_parse(&(struct schema_source){.type = SCHEMA_AVRO, .text = writer_slice(&text)}, arena, &error);
-    writer_deinit(&text);
     if (!schema) return arena_text(arena, error);
     struct avro_file_reader reader = {arena, avro_file_header(file, "avro.codec"), value_codec_create(schema), 0, take, user};
     const char *why = NULL;

@@ -322,7 +322,7 @@ static void encode_levels(struct writer *out, const struct writer *levels, uint8
 
 static void append_page(struct parquet_chunk *chunk, struct writer *to, int kind, struct slice body, size_t count, int encoding)
 {
-    struct writer compressed = {0};
+    LOCAL_WRITER(compressed, 0);
     struct thrift thrift = {.out = to};
     size_t start = writer_size(to);
     enum err err = compression_compress_at(COMPRESSION_ZSTD, ZSTD_LEVEL, body, &compressed);
@@ -340,7 +340,6 @@ static void append_page(struct parquet_chunk *chunk, struct writer *to, int kind
     thrift_end(&thrift);
     chunk->uncompressed_bytes += (int64_t)(writer_size(to) - start + body.n);
     writer_bytes(to, writer_slice(&compressed));
-    writer_deinit(&compressed);
 }
 
 /* The first page shows whether values repeat enough for a dictionary. Returns the encoding. */
@@ -374,13 +373,12 @@ static size_t measure_open_page(const struct parquet_chunk *chunk)
 
 static void finish_page(struct parquet_chunk *chunk)
 {
-    struct writer body = {0};
+    LOCAL_WRITER(body, 0);
     size_t held_before = measure_open_page(chunk) + writer_size(&chunk->pages);
     encode_levels(&body, &chunk->repetitions, chunk->max.repetition);
     encode_levels(&body, &chunk->definitions, chunk->max.definition);
     int encoding = encode_page_values(chunk, &body);
     append_page(chunk, &chunk->pages, PAGE_DATA, writer_slice(&body), writer_size(&chunk->definitions), encoding);
-    writer_deinit(&body);
     writer_deinit(&chunk->repetitions);
     writer_deinit(&chunk->definitions);
     writer_deinit(&chunk->values);

@@ -19,11 +19,9 @@ json_t *table_json_make(const char *format, ...)
 
 const char *table_json_print(const json_t *json, struct arena *arena)
 {
-    struct writer out = {0};
+    LOCAL_WRITER(out, 0);
     doc_write(json, &out);
-    const char *text = arena_text(arena, writer_slice(&out));
-    writer_deinit(&out);
-    return text;
+    return arena_text(arena, writer_slice(&out));
 }
 
 int64_t table_json_number(const json_t *object, const char *name, int64_t fallback)

@@ -48,12 +48,10 @@ struct expired {
 /* The subscriptions are read last, and once for all expired topics, because that takes longest. */
 static void mark_subscribed(const struct group_shard *shard, const struct group *group, struct expired *expired)
 {
-    struct map topics;
-    map_init(&topics, shard->seed);
+    LOCAL_MAP(topics, shard->seed);
     for (size_t i = 0; i < expired->count; i++)
         map_put(&topics, group_topic_name(expired->items[i].topic), &expired->items[i].is_subscribed);
     group->type->mark_subscribed(group, &topics);
-    map_deinit(&topics);
 }
 
 static void find_expired(const struct group_shard *shard, const struct group *group, struct expired *expired)

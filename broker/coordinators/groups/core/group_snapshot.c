@@ -46,13 +46,10 @@ static void collect_under_way(const struct group_shard *shard, const struct grou
 
 static bool has_metadata_key(const struct map *keys, struct slice group)
 {
-    struct writer w;
     if (map_count(keys) == 0) return false;
-    writer_init(&w, 64);
+    LOCAL_WRITER(w, 64);
     group_record_write_metadata_key(&w, group);
-    bool is_there = map_get(keys, writer_slice(&w)) != NULL;
-    writer_deinit(&w);
-    return is_there;
+    return map_get(keys, writer_slice(&w)) != NULL;
 }
 
 /* ---- writing ---- */

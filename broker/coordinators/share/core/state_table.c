@@ -43,12 +43,9 @@ static bool parse_state_key(struct slice name, struct state_key *out)
 
 static const struct share_state *find_share_state(const struct state_table *table, const struct state_key *key)
 {
-    struct writer name;
-    writer_init(&name, 128);
+    LOCAL_WRITER(name, 128);
     state_key_write(key, &name);
-    const struct share_state *state = map_get(&table->states, writer_slice(&name));
-    writer_deinit(&name);
-    return state;
+    return map_get(&table->states, writer_slice(&name));
 }
 
 /* ---- records become state ---- */
@@ -137,14 +134,12 @@ bool state_table_apply(struct state_table *table, struct slice key, struct slice
         struct share_snapshot_value snapshot;
         struct share_update_value update;
     } message;
-    struct arena arena;
-    arena_init(&arena, codec_decode_budget(value.n));
+    LOCAL_ARENA(arena, codec_decode_budget(value.n));
     enum kmsg kmsg = type == TYPE_SNAPSHOT ? KMSG_SHARE_SNAPSHOT_VALUE : KMSG_SHARE_UPDATE_VALUE;
     bool is_sound = reader_i16(&r) == 0 && reader_ok(&r) && codec_decode(kmsg, 0, &r, &arena, &message) == ERR_OK && reader_done(&r);
     if (is_sound)
         is_sound = type == TYPE_SNAPSHOT ? apply_state_snapshot(table, name, &message.snapshot)
                                          : apply_state_update(table, state, &message.update);
-    arena_deinit(&arena);
     return is_sound;
 }
 
@@ -253,8 +248,7 @@ enum kafka_error state_table_decide(const struct state_table *table, const struc
     enum kafka_error error = check_state_request(table, state, request);
     if (error) return error;
     if (request->op == STATE_WRITE && share_state_precedes_loss(state, losses)) return KAFKA_FENCED_LEADER_EPOCH;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     writer_i16(key, request->op == STATE_WRITE ? TYPE_UPDATE : TYPE_SNAPSHOT);
     state_key_write(&request->key, key);
     if (request->op == STATE_INITIALIZE && (!state || state->state_epoch != request->state_epoch || MUTANT("share_repeat_resets"))) {
@@ -271,7 +265,6 @@ enum kafka_error state_table_decide(const struct state_table *table, const struc
         else
             write_state_again(state, request->op == STATE_READ ? request->leader_epoch : -1, losses, wall_ms, &arena, value);
     }
-    arena_deinit(&arena);
     return KAFKA_NONE;
 }
 

@@ -100,12 +100,9 @@ struct buf *txn_record_value(const struct txn_value *value, bool is_flexible)
                                            .transaction_last_update_timestamp_ms = value->updated_ms,
                                            .transaction_start_timestamp_ms = value->started_ms,
                                            .client_transaction_version = value->version};
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     nest_txn_partitions(value, &arena, &record);
-    struct buf *bytes = encode_txn_message(KMSG_TRANSACTION_LOG_VALUE, version, version, &record);
-    arena_deinit(&arena);
-    return bytes;
+    return encode_txn_message(KMSG_TRANSACTION_LOG_VALUE, version, version, &record);
 }
 
 /* ---- reading ---- */
@@ -163,10 +160,7 @@ bool txn_record_parse_value(struct slice bytes, struct txn_value *value)
     int16_t version = reader_i16(&r);
     if (!reader_ok(&r) || !codec_has_version(KMSG_TRANSACTION_LOG_VALUE, version)) return false;
     struct transaction_log_value record;
-    struct arena arena;
-    arena_init(&arena, codec_decode_budget(bytes.n));
-    bool is_sound = codec_decode(KMSG_TRANSACTION_LOG_VALUE, version, &r, &arena, &record) == ERR_OK && reader_done(&r) &&
-                    take_txn_value(&record, value);
-    arena_deinit(&arena);
-    return is_sound;
+    LOCAL_ARENA(arena, codec_decode_budget(bytes.n));
+    return codec_decode(KMSG_TRANSACTION_LOG_VALUE, version, &r, &arena, &record) == ERR_OK && reader_done(&r) &&
+           take_txn_value(&record, value);
 }

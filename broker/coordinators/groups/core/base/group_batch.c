@@ -250,13 +250,10 @@ void batch_add_tombstones_under_way(struct group_shard *shard, struct group_batc
 
 const void *offset_key_find(const struct map *keys, struct slice group, struct slice topic, int32_t partition)
 {
-    struct writer w;
     if (map_count(keys) == 0) return NULL;
-    writer_init(&w, 128);
+    LOCAL_WRITER(w, 128);
     group_record_write_offset_key(&w, group, topic, partition);
-    const void *found = map_get(keys, writer_slice(&w));
-    writer_deinit(&w);
-    return found;
+    return map_get(keys, writer_slice(&w));
 }
 
 /* ---- errors ---- */

@@ -169,11 +169,8 @@ enum err group_record_write_consumer(struct writer *w, enum group_kind group_kin
     enum kmsg kmsg = consumer_formats[group_kind][kind].value;
     writer_i16(w, 0);
     if (!share_value_differs(kmsg)) return codec_encode(kmsg, 0, value, w);
-    struct arena arena;
     union share_value share;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     share_value_narrow(kmsg, value, &arena, &share);
-    enum err err = codec_encode(kmsg, 0, &share, w);
-    arena_deinit(&arena);
-    return err;
+    return codec_encode(kmsg, 0, &share, w);
 }

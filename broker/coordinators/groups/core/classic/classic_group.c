@@ -179,8 +179,7 @@ struct member_protocol *protocols_copy(const struct group *group, const struct j
                                        uint32_t *out_count)
 {
     ASSERT(count >= 0);
-    struct map seen;
-    map_init(&seen, group->members.seed);
+    LOCAL_MAP(seen, group->members.seed);
     size_t bytes = (size_t)count * sizeof(struct member_protocol);
     for (int32_t i = 0; i < count; i++) bytes += protocols[i].name.n + protocols[i].metadata.n;
     struct member_protocol *copy = mem_alloc(bytes);
@@ -196,7 +195,6 @@ struct member_protocol *protocols_copy(const struct group *group, const struct j
         at += name.n + metadata.n;
         map_put(&seen, to->name, to);
     }
-    map_deinit(&seen);
     *out_count = n;
     return copy;
 }

@@ -34,8 +34,7 @@ static void index_assignments(struct map *by_member, const struct sync_group_req
 void batch_add_metadata(struct group_batch *batch, const struct sync_group_request_assignments *assignments, int32_t count)
 {
     struct group *group = batch->group;
-    struct map by_member;
-    map_init(&by_member, group->members.seed);
+    LOCAL_MAP(by_member, group->members.seed);
     index_assignments(&by_member, assignments, count);
     struct group_metadata_value_members *members = mem_calloc(group_member_count(group), sizeof *members);
     int32_t n = 0;
@@ -58,13 +57,10 @@ void batch_add_metadata(struct group_batch *batch, const struct sync_group_reque
         value.protocol = value.leader = SLICE_NULL;
         value.members_count = 0;
     }
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     group_record_write_metadata(&w, &value);
     batch_add_classic_record(batch, writer_slice(&w));
-    writer_deinit(&w);
     mem_free(members);
-    map_deinit(&by_member);
 }
 
 /* ---- loading ---- */
@@ -127,12 +123,10 @@ static void load_group(struct group_shard *shard, struct slice id, const struct 
 
 static bool apply_metadata(struct group_shard *shard, struct slice id, struct slice bytes)
 {
-    struct arena arena;
-    arena_init(&arena, codec_decode_budget(bytes.n));
+    LOCAL_ARENA(arena, codec_decode_budget(bytes.n));
     struct group_metadata_value value;
     bool is_valid = group_record_parse_metadata(bytes, &arena, &value) == ERR_OK && is_sane(&value);
     if (is_valid) load_group(shard, id, &value, bytes);
-    arena_deinit(&arena);
     return is_valid;
 }
 

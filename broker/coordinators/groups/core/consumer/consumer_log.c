@@ -131,12 +131,10 @@ void consumer_queue_record(struct group *group, struct slice key, struct slice v
 
 void consumer_write(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name, struct slice value)
 {
-    struct writer key;
-    writer_init(&key, 128);
+    LOCAL_WRITER(key, 128);
     group_record_write_consumer_key(&key, group->consumer->kind, kind, group->id, name);
     consumer_queue_record(group, writer_slice(&key), value);
     apply_own_record(shard, group, writer_slice(&key), value);
-    writer_deinit(&key);
 }
 
 void consumer_end_unit(struct group *group)

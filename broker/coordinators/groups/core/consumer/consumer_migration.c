@@ -76,14 +76,11 @@ struct slice consumer_encode_assignment(const struct group_shard *shard, const s
             out.assigned_partitions[out.assigned_partitions_count++] =
                 (struct consumer_protocol_assignment_assigned_partitions){topic.name, topics[i].partitions, topics[i].count};
     }
-    struct writer w;
-    writer_init(&w, 128);
+    LOCAL_WRITER(w, 128);
     writer_i16(&w, version);
     enum err err = codec_encode(KMSG_CONSUMER_PROTOCOL_ASSIGNMENT, version, &out, &w);
     ASSERT(err == ERR_OK);
-    struct slice bytes = arena_copy(arena, writer_slice(&w));
-    writer_deinit(&w);
-    return bytes;
+    return arena_copy(arena, writer_slice(&w));
 }
 
 struct slice consumer_protocol_metadata(const struct consumer_member *member, struct slice protocol)
@@ -111,11 +108,9 @@ struct slice consumer_common_protocol(const struct consumer_group *consumer)
 
 static void queue_classic_record(struct group *group, struct slice value)
 {
-    struct writer key;
-    writer_init(&key, 128);
+    LOCAL_WRITER(key, 128);
     group_record_write_metadata_key(&key, group->id);
     consumer_queue_record(group, writer_slice(&key), value);
-    writer_deinit(&key);
 }
 
 /* ---- upgrade ---- */
@@ -257,12 +252,10 @@ static void take_migrants_over(struct group_shard *shard, struct group *group, c
 
 const char *consumer_upgrade(struct group_shard *shard, struct group *group, const struct consumer_type *type)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct migrant *migrants = arena_calloc(&arena, group_member_count(group), sizeof *migrants);
     const char *obstacle = read_migrants(shard, group, &arena, migrants);
     if (!obstacle) take_migrants_over(shard, group, type, &arena, migrants);
-    arena_deinit(&arena);
     return obstacle;
 }
 
@@ -305,22 +298,18 @@ static void list_classic_members(const struct group_shard *shard, const struct g
  * would stay without an owner after a failover. */
 void consumer_downgrade(struct group_shard *shard, struct group *group, bool must_rebalance)
 {
-    struct arena arena;
-    struct writer w;
     struct group_metadata_value value = {
         .protocol_type = SLICE_LITERAL("consumer"),
         .generation = group->consumer->epoch,
         .protocol = consumer_common_protocol(group->consumer),
         .current_state_timestamp = shard->wall_ms,
     };
-    arena_init(&arena, SIZE_MAX);
-    writer_init(&w, 256);
+    LOCAL_ARENA(arena, SIZE_MAX);
+    LOCAL_WRITER(w, 256);
     list_classic_members(shard, group, &arena, &value);
     if (value.members_count > 0 && (!must_rebalance || MUTANT("downgrade_stays_stable"))) value.leader = value.members[0].member_id;
     group_record_write_metadata(&w, &value);
     consumer_each_key(group, queue_consumer_tombstone, group);
     queue_classic_record(group, writer_slice(&w));
     group->consumer->is_downgrading = true;
-    writer_deinit(&w);
-    arena_deinit(&arena);
 }

@@ -6,23 +6,18 @@
 struct slice consumer_encode_value(enum group_kind group_kind, enum consumer_record kind, const union consumer_value *value,
                                    size_t bytes_max, struct arena *arena)
 {
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     bool fits = group_record_write_consumer(&w, group_kind, kind, value) == ERR_OK && writer_size(&w) <= bytes_max;
-    struct slice bytes = fits ? arena_copy(arena, writer_slice(&w)) : SLICE_NULL;
-    writer_deinit(&w);
-    return bytes;
+    return fits ? arena_copy(arena, writer_slice(&w)) : SLICE_NULL;
 }
 
 void consumer_write_value(struct group_shard *shard, struct group *group, enum consumer_record kind, struct slice name,
                           const union consumer_value *value)
 {
-    struct writer w;
-    writer_init(&w, 256);
+    LOCAL_WRITER(w, 256);
     enum err err = group_record_write_consumer(&w, group->consumer->kind, kind, value);
     ASSERT(err == ERR_OK);
     consumer_write(shard, group, kind, name, writer_slice(&w));
-    writer_deinit(&w);
 }
 
 void consumer_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash)
@@ -39,9 +34,8 @@ void consumer_write_assignment_epoch(struct group_shard *shard, struct group *gr
 
 void consumer_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target)
 {
-    struct arena arena;
     int32_t count = 0;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     const struct held_topic *topics = held_set_by_topic(target, &arena, &count);
     struct consumer_group_target_assignment_member_value_topic_partitions *out = arena_calloc(&arena, (size_t)count, sizeof *out);
     for (int32_t i = 0; i < count; i++)
@@ -49,7 +43,6 @@ void consumer_write_target(struct group_shard *shard, struct group *group, struc
             (struct consumer_group_target_assignment_member_value_topic_partitions){topics[i].id, topics[i].partitions, topics[i].count};
     union consumer_value value = {.target = {out, count}};
     consumer_write_value(shard, group, CONSUMER_RECORD_TARGET, member_id, &value);
-    arena_deinit(&arena);
 }
 
 static struct consumer_group_current_member_assignment_value_topic_partitions *held_set_to_record(const struct held_set *set,
@@ -65,15 +58,13 @@ static struct consumer_group_current_member_assignment_value_topic_partitions *h
 
 void consumer_write_holding(struct group_shard *shard, struct group *group, struct slice member_id, const struct consumer_holding *holding)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     union consumer_value value = {
         .holding = {.member_epoch = holding->epoch, .previous_member_epoch = holding->previous_epoch, .state = (int8_t)holding->progress}};
     struct consumer_group_current_member_assignment_value *out = &value.holding;
     out->assigned_partitions = held_set_to_record(&holding->assigned, &arena, &out->assigned_partitions_count);
     out->partitions_pending_revocation = held_set_to_record(&holding->revoking, &arena, &out->partitions_pending_revocation_count);
     consumer_write_value(shard, group, CONSUMER_RECORD_HOLDING, member_id, &value);
-    arena_deinit(&arena);
 }
 
 void consumer_write_member_tombstones(struct group_shard *shard, struct consumer_member *member)
@@ -88,13 +79,11 @@ void consumer_write_member_tombstones(struct group_shard *shard, struct consumer
 
 bool consumer_write_regex(struct group_shard *shard, struct consumer_regex *regex, const struct name_set *topics)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     union consumer_value value = {.regex = {topics->items, topics->count, shard->config->cluster->version, shard->wall_ms}};
     struct slice bytes = consumer_encode_value(GROUP_KIND_CONSUMER, CONSUMER_RECORD_REGEX, &value, CONSUMER_RECORD_BYTES_MAX, &arena);
     bool fits = !slice_is_null(bytes);
     if (fits) consumer_write(shard, regex->group, CONSUMER_RECORD_REGEX, regex->text, bytes);
-    arena_deinit(&arena);
     return fits;
 }
 
@@ -131,12 +120,10 @@ struct key_walk {
 
 static void walk_consumer_key(const struct key_walk *walk, enum consumer_record kind, struct slice name)
 {
-    struct writer w;
     if (!group_kind_has_record(walk->group->consumer->kind, kind)) return;
-    writer_init(&w, 128);
+    LOCAL_WRITER(w, 128);
     group_record_write_consumer_key(&w, walk->group->consumer->kind, kind, walk->group->id, name);
     walk->take(walk->context, writer_slice(&w));
-    writer_deinit(&w);
 }
 
 void consumer_each_key(const struct group *group, void (*take)(void *context, struct slice key), void *context)

@@ -238,15 +238,13 @@ static void write_planned_targets(struct group_shard *shard, struct group *group
 
 static void make_group_targets(struct group_shard *shard, struct group *group)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct consumer_member **members = arena_calloc(&arena, group_size(group), sizeof(struct consumer_member *));
     size_t count = 0;
     MAP_FOR_EACH (&group->consumer->members, struct consumer_member, member) members[count++] = member;
     qsort(members, count, sizeof(struct consumer_member *), compare_planned_members);
     write_planned_targets(shard, group, members, group->consumer->type->compute_targets(shard, group, members, &arena));
     group->consumer->assigned_ms = shard->now_ms;
-    arena_deinit(&arena);
 }
 
 /* Changes within consumer.assignment.interval.ms share one run of the assignor (KIP-1263). A large group pauses even if that is 0:

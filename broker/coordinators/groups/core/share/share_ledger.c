@@ -118,8 +118,7 @@ static void write_ledger(struct group_shard *shard, struct group *group, struct 
     const struct group_cluster *cluster = shard->config->cluster;
     union consumer_value value = {.ledger = {0}};
     struct share_group_state_partition_metadata_value *out = &value.ledger;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     ledger_sort(ledger);
     out->initializing_topics = ledger_topics(cluster, ledger, LEDGER_INITIALIZING, &arena, &out->initializing_topics_count);
     out->initialized_topics = ledger_topics(cluster, ledger, LEDGER_INITIALIZED, &arena, &out->initialized_topics_count);
@@ -130,7 +129,6 @@ static void write_ledger(struct group_shard *shard, struct group *group, struct 
         out->deleting_topics[i] =
             (struct share_group_state_partition_metadata_value_deleting_topics){erasing[i].topic_id, erasing[i].topic_name};
     consumer_write_value(shard, group, CONSUMER_RECORD_LEDGER, SLICE_NULL, &value);
-    arena_deinit(&arena);
     mem_free(ledger->items);
 }
 
@@ -150,17 +148,13 @@ static struct share_ledger committed_ready_partitions(const struct group *group)
 {
     struct share_ledger ready = {0};
     union consumer_value value;
-    struct writer key;
-    struct arena arena;
-    writer_init(&key, 128);
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_WRITER(key, 128);
+    LOCAL_ARENA(arena, SIZE_MAX);
     group_record_write_consumer_key(&key, GROUP_KIND_SHARE, CONSUMER_RECORD_LEDGER, group->id, SLICE_NULL);
     const struct logged_record *logged = map_get(&group->consumer->logged, writer_slice(&key));
     if (logged && group_record_parse_consumer(GROUP_KIND_SHARE, CONSUMER_RECORD_LEDGER, logged->value, &arena, &value) == ERR_OK)
         add_ledger_topics(&ready, value.ledger.initialized_topics, value.ledger.initialized_topics_count, LEDGER_INITIALIZED);
     ledger_sort(&ready);
-    arena_deinit(&arena);
-    writer_deinit(&key);
     return ready;
 }
 
@@ -352,8 +346,7 @@ static void erase_named_topics(const struct group_shard *shard, const struct gro
 {
     const struct delete_share_group_offsets_request *in = request->in.share_erase;
     struct delete_share_group_offsets_response *out = &request->out.share_erase;
-    struct map seen;
-    map_init(&seen, shard->seed);
+    LOCAL_MAP(seen, shard->seed);
     out->responses = CODEC_NEW(&request->arena, delete_share_group_offsets_response_responses, (size_t)in->topics_count);
     for (int32_t i = 0; i < in->topics_count; i++) {
         struct known_topic topic;
@@ -370,7 +363,6 @@ static void erase_named_topics(const struct group_shard *shard, const struct gro
         to->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (exists) to->error_message = SLICE_LITERAL("There is no offset information to delete.");
     }
-    map_deinit(&seen);
 }
 
 void on_share_erase(struct group_shard *shard, struct group_request *request)

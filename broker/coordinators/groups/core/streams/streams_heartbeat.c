@@ -130,14 +130,11 @@ subtopology_to_record(const struct streams_group_heartbeat_request_subtopologies
 static struct topology *topology_of_pulse(const struct pulse *pulse, char flaw[static EXPLANATION_MAX])
 {
     const struct streams_group_heartbeat_request_topology *in = pulse->in->topology;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct streams_group_topology_value value = {
         in->epoch, arena_calloc(&arena, (size_t)in->subtopologies_count, sizeof *value.subtopologies), in->subtopologies_count};
     for (int32_t i = 0; i < in->subtopologies_count; i++) value.subtopologies[i] = subtopology_to_record(&in->subtopologies[i], &arena);
-    struct topology *topology = topology_create(&value, pulse->shard->seed, flaw);
-    arena_deinit(&arena);
-    return topology;
+    return topology_create(&value, pulse->shard->seed, flaw);
 }
 
 static struct topology *known_topology(const struct group *group) { return group && group->consumer ? streams_of(group)->topology : NULL; }

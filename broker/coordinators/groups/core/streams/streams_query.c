@@ -183,8 +183,7 @@ static void describe_streams_member(const struct consumer_member *member, struct
                                     struct streams_group_describe_response_members *out)
 {
     const struct topology *topology = streams_of(member->group)->topology;
-    struct arena scratch; /* the caller's has a cap */
-    arena_init(&scratch, SIZE_MAX);
+    LOCAL_ARENA(scratch, SIZE_MAX); /* the caller's has a cap */
     struct streams_group_member_metadata_value profile = streams_read_profile(member, &scratch);
     *out = (struct streams_group_describe_response_members){
         .member_id = member->id,
@@ -206,7 +205,6 @@ static void describe_streams_member(const struct consumer_member *member, struct
         *out->user_endpoint =
             (struct streams_group_describe_response_user_endpoint){profile.user_endpoint->host, profile.user_endpoint->port};
     }
-    arena_deinit(&scratch);
 }
 
 void group_shard_describe_streams(const struct group_shard *shard, struct slice group_id, struct arena *arena,

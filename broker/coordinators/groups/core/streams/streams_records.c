@@ -140,12 +140,10 @@ void streams_reset(struct group *group)
 bool streams_apply(struct group_shard *shard, struct group *group, const struct group_record_key *key, const union consumer_value *value,
                    struct slice bytes)
 {
-    struct arena arena;
     union consumer_value common;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     if (value) common = streams_widen(key->kind, value, &arena);
     consumer_apply_value(shard, group, key, value ? &common : NULL, bytes);
-    arena_deinit(&arena);
     struct streams_group *streams = streams_of(group);
     struct streams_member *member = (struct streams_member *)consumer_find_member(group, key->name);
     streams->is_endpoints_hash_known = false;
@@ -181,8 +179,7 @@ int32_t streams_ready_epoch(const struct group *group)
 
 void streams_write_epoch(struct group_shard *shard, struct group *group, int32_t epoch, int64_t topics_hash)
 {
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     struct streams_group_metadata_value_last_assignment_configs standbys = {
         SLICE_LITERAL(STANDBY_SETTING), arena_printf(&arena, "%d", consumer_setting_of(shard, group, STREAMS_NUM_STANDBY_REPLICAS))};
     union consumer_value value;
@@ -193,18 +190,15 @@ void streams_write_epoch(struct group_shard *shard, struct group *group, int32_t
     value.streams_epoch.last_assignment_configs = &standbys;
     value.streams_epoch.last_assignment_configs_count = 1;
     consumer_write_value(shard, group, CONSUMER_RECORD_EPOCH, SLICE_NULL, &value);
-    arena_deinit(&arena);
 }
 
 void streams_write_target(struct group_shard *shard, struct group *group, struct slice member_id, const struct held_set *target)
 {
-    struct arena arena;
     union consumer_value value = {.streams_target = {0}};
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     STREAMS_FILL_TASKS(value.streams_target.active_tasks, streams_of(group)->topology, target, TASK_ACTIVE, &arena);
     STREAMS_FILL_TASKS(value.streams_target.standby_tasks, streams_of(group)->topology, target, TASK_STANDBY, &arena);
     consumer_write_value(shard, group, CONSUMER_RECORD_TARGET, member_id, &value);
-    arena_deinit(&arena);
 }
 
 /* Only active tasks have epochs: no other one commits offsets. */
@@ -233,8 +227,7 @@ void streams_write_holding(struct group_shard *shard, struct group *group, struc
                                                       .previous_member_epoch = holding->previous_epoch,
                                                       .state = (int8_t)(holding->progress + STATE_SHIFT)}};
     struct streams_group_current_member_assignment_value *out = &value.streams_holding;
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
+    LOCAL_ARENA(arena, SIZE_MAX);
     out->active_tasks = held_tasks_to_record(topology, assigned, TASK_ACTIVE, &arena, &out->active_tasks_count);
     out->standby_tasks = held_tasks_to_record(topology, assigned, TASK_STANDBY, &arena, &out->standby_tasks_count);
     out->active_tasks_pending_revocation =
@@ -242,5 +235,4 @@ void streams_write_holding(struct group_shard *shard, struct group *group, struc
     out->standby_tasks_pending_revocation =
         held_tasks_to_record(topology, revoking, TASK_STANDBY, &arena, &out->standby_tasks_pending_revocation_count);
     consumer_write_value(shard, group, CONSUMER_RECORD_HOLDING, member_id, &value);
-    arena_deinit(&arena);
 }

@@ -48,14 +48,12 @@ bool streams_is_outdated(const struct group_shard *shard, const struct group *gr
 static void number_processes(struct sticky_spec *spec, struct consumer_member *const *members, uint64_t seed, struct arena *arena)
 {
     uint32_t *process_of = arena_calloc(arena, spec->member_count, sizeof *process_of);
-    struct map firsts; /* process id -> the element of process_of for its first member */
-    map_init(&firsts, seed);
+    LOCAL_MAP(firsts, seed); /* process id -> the element of process_of for its first member */
     for (uint32_t m = 0; m < spec->member_count; m++) {
         const uint32_t *first = map_get(&firsts, streams_member_of(members[m])->process_id);
         process_of[m] = first ? *first : spec->process_count++;
         if (!first) map_put(&firsts, streams_member_of(members[m])->process_id, &process_of[m]);
     }
-    map_deinit(&firsts);
     spec->process_of = process_of;
 }
 

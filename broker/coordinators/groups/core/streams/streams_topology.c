@@ -43,12 +43,10 @@ static bool copy_topology_value(struct topology *topology, const struct streams_
     union consumer_value sorted = {.topology = {value->epoch, mem_calloc(count, sizeof *value->subtopologies), (int32_t)count}};
     for (size_t i = 0; i < count; i++) sorted.topology.subtopologies[i] = value->subtopologies[i];
     if (count > 1) qsort(sorted.topology.subtopologies, count, sizeof *value->subtopologies, compare_told_subtopologies);
-    struct writer w;
-    writer_init(&w, 1024);
+    LOCAL_WRITER(w, 1024);
     enum err err = group_record_write_consumer(&w, GROUP_KIND_STREAMS, CONSUMER_RECORD_TOPOLOGY, &sorted);
     bool fits = err == ERR_OK && writer_size(&w) <= TOPOLOGY_BYTES_MAX;
     if (fits) topology->bytes = arena_copy(&topology->arena, writer_slice(&w));
-    writer_deinit(&w);
     mem_free(sorted.topology.subtopologies);
     if (!fits) return FLAWED(flaw, "The topology takes more than %u bytes. Split the application.", TOPOLOGY_BYTES_MAX);
     err = group_record_parse_consumer(GROUP_KIND_STREAMS, CONSUMER_RECORD_TOPOLOGY, topology->bytes, &topology->arena, &sorted);
