@@ -5,7 +5,7 @@
 
 MODE   ?= release
 ifeq ($(origin CC),default)
-CC     := gcc
+CC     := $(or $(shell deploy/compiler.sh),gcc)
 endif
 # for programs that the build itself runs
 BUILD_CC := $(CC)
@@ -57,10 +57,6 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstric
 ifneq ($(CC_IS_CLANG),1)
 WARN += -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wcast-align=strict -Wjump-misses-init -Warith-conversion \
         -Wtrampolines -Wstack-usage=16384 -Wimplicit-fallthrough=5
-# gcc 11 has neither this flag nor level 3 of _FORTIFY_SOURCE.
-INIT_ZERO := $(shell $(CC) -ftrivial-auto-var-init=zero -E - </dev/null >/dev/null 2>&1 && echo -ftrivial-auto-var-init=zero)
-# It also takes the size of an array parameter for that of the next one, and warns.
-WARN += $(if $(INIT_ZERO),,-Wno-stringop-overflow)
 endif
 ifeq ($(WERROR),1)
 WARN += -Werror
@@ -71,8 +67,7 @@ BASE   := -std=c23 $(DEBUG_INFO) -fno-omit-frame-pointer -fno-common -fno-strict
 CPU    := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64  := -fcf-protection=full
 HARDEN_aarch64 := -mbranch-protection=standard
-HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) $(INIT_ZERO) \
-          -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=$(if $(CC_IS_CLANG)$(INIT_ZERO),3,2)
+HARDEN := -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(CPU)) -ftrivial-auto-var-init=zero -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3
 LDHARD := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 SAN_asan := -fsanitize=address,undefined -fno-sanitize-recover=all
 SAN_tsan := -fsanitize=thread
@@ -251,6 +246,13 @@ $(B)/gen/%.o: $(GEN)/gen/%.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_GEN) -Ibuild/inc/proto -I$(GEN) -I$(GEN)/gen -MMD -MP -c -o $@ $<
 
+WEB_FILES := $(sort $(wildcard $(addprefix broker/http/web/*.,css html js svg))) docs/operate/runbook.md
+web_path = $(patsubst /web/index.html,/,/web/$(notdir $1))
+$(GEN)/gen/web_files.h: broker/http/web
+	@mkdir -p $(@D)
+	@printf '{"%s", TYPE_%s, (const unsigned char[]){\n#embed "../../../%s" suffix(, 0)\n}},\n' \
+	  $(foreach file,$(WEB_FILES),$(call web_path,$(file)) $(subst .,,$(suffix $(file))) $(file)) >$@
+
 # ---- the version -----------------------------------------------------------------------------------------------------
 # A clone asks git for its commit. In a source archive `git archive` has written it into common/commit.txt; git is not asked there, since it
 # would answer for a repository around the unpacked folder. The header is written only when its text changes.
@@ -287,8 +289,7 @@ endif
 $(SOURCES:%.c=$(B)/%.o): $(B)/%.o: %.c $(GEN_H) | build/inc/.done
 	$(BEGIN_CC)
 	$(Q)$(CC) $(CFLAGS_ALL) $(call FLAGS_OF,$(*D)) -I$(GEN) -MMD -MP -c -o $@ $<
-# The assembler embeds these, so the compiler's list of dependencies lacks them.
-$(B)/broker/http/web_files.o: $(wildcard broker/http/web/*) docs/operate/runbook.md
+$(B)/broker/http/web_files.o: $(GEN)/gen/web_files.h
 
 $(foreach f,$(FOLDERS),$(eval $(B)/$f.a: $(filter-out $(B)/proto/kmsgc%,$(call objects,$f/*.c))))
 $(B)/proto.a: $(GEN_O)

@@ -7,7 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum [[nodiscard]] kafka_error : int16_t {
+/* GCC warns of the attribute on a definition that has a fixed type, so it stands on a declaration of its own. */
+enum [[nodiscard]] kafka_error : int16_t;
+enum kafka_error : int16_t {
 #define KAFKA_ERROR(name, code, retriable, message) KAFKA_##name = (code),
 #include "proto/errors.def"
 #undef KAFKA_ERROR

@@ -6,6 +6,7 @@
 #include "common/arena.h"
 #include "common/attr.h"
 #include "gen/kmsg.h"
+#include "proto/errors.h"
 
 /* Whether the response of that version has a field for an error, at its top or in a list. */
 bool refusal_is_possible(int16_t api_key, int16_t api_version);

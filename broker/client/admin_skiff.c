@@ -61,7 +61,7 @@ static bool relay_request(struct client *client, const struct client_node *node,
     query->relay->body = pb_lend_bytes(*body);
     enum kafka_error error = admin_query_links(client->via, client->via_node, 0, query, &answer);
     ASSERT(error || answer);
-    if (error) client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
+    if (error) (void)client_fail(client, client_failure(client) ? client_failure(client) : ERR_RESET, error);
     if (!error) *body = pb_slice(answer->relayed);
     return !error;
 }
@@ -108,8 +108,8 @@ const struct delete_topics_response *deleted_topics_ask(struct client *client, e
 {
     const struct delete_topics_response *response = deleted_topics_send(client, action, id);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
-    client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
-                 response->skiff_error_message);
+    (void)client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
+                       response->skiff_error_message);
     if (!response->skiff_action)
         client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
     else if (response->skiff_error_message.n == 0)

@@ -175,7 +175,7 @@ struct client_node *client_resolve(struct client *client, int32_t node)
     struct client_node *known = client_find_node(client, node);
     if (known && !(client->tries_once && known->is_silent)) return known;
     client_complain(client, known ? "broker %d does not answer" : "broker %d is not available", node);
-    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
+    (void)client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
     return NULL;
 }
 

@@ -34,7 +34,7 @@ static void explain_silence(struct client *client, const struct client_node *nod
     enum kafka_error error = KAFKA_NETWORK_EXCEPTION;
     if (err == ERR_TIMEOUT) error = KAFKA_REQUEST_TIMED_OUT;
     if (err == ERR_LOGIN) error = KAFKA_SASL_AUTHENTICATION_FAILED;
-    client_fail(client, err, error);
+    (void)client_fail(client, err, error);
     if ((err == ERR_TLS || err == ERR_LOGIN) && *refusal)
         client_complain(client, "%s", refusal);
     else if (err == ERR_RESET && !credentials_get() && client->node_count == 0)
@@ -53,7 +53,7 @@ static void *refuse_as_unserved(struct client *client, const struct client_node 
         client_complain(client, "node %d does not serve %s (version %d)", node->id, api_name(api_key), version);
     else
         client_complain(client, "%s:%u does not serve %s (version %d)", node->host, node->port, api_name(api_key), version);
-    client_fail(client, ERR_INVALID, KAFKA_UNSUPPORTED_VERSION);
+    (void)client_fail(client, ERR_INVALID, KAFKA_UNSUPPORTED_VERSION);
     return NULL;
 }
 
@@ -134,7 +134,7 @@ static bool exchange(struct client *client, struct client_node *node, struct cha
     }
     if (wait) core->end_wait(wait);
     if (question.err) explain_silence(client, node, api, question.err);
-    if (!node->is_silent) client_fail(client, ERR_OK, KAFKA_NONE);
+    if (!node->is_silent) (void)client_fail(client, ERR_OK, KAFKA_NONE);
     *response = question.body;
     return !node->is_silent;
 }
@@ -160,7 +160,7 @@ static void *ask_in_version(struct client *client, struct client_node *node, str
     if (err == ERR_INVALID) return refuse_as_unserved(client, node, api_key, kind.max);
     if (err) {
         client_complain(client, "the %s request is too large: a name or value may have %d bytes at most", api_name(api_key), INT16_MAX);
-        client_fail(client, err, KAFKA_INVALID_REQUEST);
+        (void)client_fail(client, err, KAFKA_INVALID_REQUEST);
         return NULL;
     }
     client->has_sent_change = kind.is_change;
@@ -207,7 +207,7 @@ bool client_check_cluster(struct client *client, const struct client_node *node,
     if (!client->cluster_id.n || !response->cluster_id.n || slice_equal(response->cluster_id, client->cluster_id)) return true;
     client_complain(client, "a broker of cluster %.*s answers at %s:%u instead of one of %.*s", SLICE_ARG(response->cluster_id), node->host,
                     node->port, SLICE_ARG(client->cluster_id));
-    client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
+    (void)client_fail(client, ERR_NOT_FOUND, KAFKA_BROKER_NOT_AVAILABLE);
     return false;
 }
 
@@ -323,7 +323,7 @@ void *client_ask_private(struct client *client, int32_t node, int16_t api_key, c
     bool has_come =
         exchange(client, known, (struct channel_call){.api_key = api_key, .api_version = PRIVATE_API_VERSION}, pb_pack(request), &body);
     void *response = has_come ? pb_unpack(response_type, body, client_arena(client)) : NULL;
-    if (has_come && !response) client_fail(client, ERR_CORRUPT, KAFKA_NETWORK_EXCEPTION);
+    if (has_come && !response) (void)client_fail(client, ERR_CORRUPT, KAFKA_NETWORK_EXCEPTION);
     known->is_silent = !response;
     if (!response)
         client_complain(client, "%s:%u has not answered: %s: is it running, with this version of Skiff?", known->host, known->port,

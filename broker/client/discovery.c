@@ -29,7 +29,7 @@ static bool find_brokers(struct client *client, struct slice host, uint16_t port
     if (admin_metadata(client, client_node_at(client, host, port), NULL, 0, &answer)) return false;
     if (answer->skiff_rollback.p) {
         client->rollback = answer->skiff_rollback;
-        client_judge(client, KAFKA_BROKER_NOT_AVAILABLE, client->rollback);
+        (void)client_judge(client, KAFKA_BROKER_NOT_AVAILABLE, client->rollback);
         return false;
     }
     client_learn_brokers(client, answer);

@@ -4,6 +4,7 @@
 
 #include "common/arena.h"
 #include "gen/kmsg.h"
+#include "proto/errors.h"
 
 #include <stdbool.h>
 #include <stddef.h>

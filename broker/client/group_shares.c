@@ -61,7 +61,7 @@ enum kafka_error group_fetch_share_offsets(struct client *client, struct slice g
         for (int32_t p = 0; p < of->topics[t].partitions_count; p++) {
             const struct describe_share_group_offsets_response_partitions *partition = &of->topics[t].partitions[p];
             if (is_share_state_unread(partition->error_code)) {
-                client_judge(client, partition->error_code, SLICE_NULL);
+                (void)client_judge(client, partition->error_code, SLICE_NULL);
                 client_complain(client, "its state for %.*s-%d cannot be read from __share_group_state",
                                 SLICE_ARG(of->topics[t].topic_name), partition->partition_index);
                 return partition->error_code;
@@ -80,7 +80,7 @@ enum kafka_error admin_send_share_commit(struct client *client, int32_t node, co
         client_ask_group(client, node, request->group_id, REQUEST_ALTER_SHARE_OFFSETS, request);
     for (int32_t t = 0; altered && t < altered->responses_count; t++)
         CODEC_EACH (partition, &altered->responses[t], partitions)
-            if (!client_error(client)) client_judge(client, partition->error_code, partition->error_message);
+            if (!client_error(client)) (void)client_judge(client, partition->error_code, partition->error_message);
     return client_error(client);
 }
 
@@ -97,7 +97,7 @@ enum kafka_error group_commit_shares(struct client *client, struct slice group, 
             const struct alter_share_group_offsets_response_partitions *of = &altered->responses[t].partitions[p];
             struct group_row *row = group_rows_find(rows, altered->responses[t].topic_name, of->partition_index);
             if (row) row->error = of->error_code;
-            if (!client_error(client)) client_judge(client, of->error_code, of->error_message);
+            if (!client_error(client)) (void)client_judge(client, of->error_code, of->error_message);
         }
     return client_error(client);
 }

@@ -232,8 +232,9 @@ static enum MHD_Result site_refuse_method(struct MHD_Connection *connection, con
 
 static enum MHD_Result send_web_file(struct MHD_Connection *connection, const struct web_file *file)
 {
+    char *text = (char *)(uintptr_t)file->text; /* libmicrohttpd only reads it, but takes no const */
     return site_send(connection, HTTP_OK, file->type,
-                     microhttpd()->MHD_create_response_from_buffer(strlen(file->text), file->text, MHD_RESPMEM_PERSISTENT));
+                     microhttpd()->MHD_create_response_from_buffer(strlen(text), text, MHD_RESPMEM_PERSISTENT));
 }
 
 /* GET and DELETE /session need no worker. `session` may be NULL. */

@@ -4,7 +4,7 @@
 
 struct web_file {
     const char *path, *type;
-    char *text; /* read-only, although libmicrohttpd takes no const */
+    const unsigned char *text; /* ends with NUL */
 };
 /* NULL: no file has this path. */
 const struct web_file *web_file_find(const char *path);

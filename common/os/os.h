@@ -22,7 +22,6 @@
 #define OS_MSG_MORE           0
 #define OS_MODIFIED(status)   ((status).st_mtimespec)
 #define OS_CHANGED(status)    ((status).st_ctimespec)
-#define OS_BEGIN_CONSTANT     ".pushsection __TEXT,__const\n_"
 extern char **environ;
 #else
 #define OS_DSYNC_IS_DURABLE   true
@@ -30,13 +29,7 @@ extern char **environ;
 #define OS_MSG_MORE           MSG_MORE
 #define OS_MODIFIED(status)   ((status).st_mtim)
 #define OS_CHANGED(status)    ((status).st_ctim)
-#define OS_BEGIN_CONSTANT     ".pushsection .rodata\n"
 #endif
-
-/* Defines `symbol` as the text of a file, which the assembler reads. */
-#define OS_EMBED(symbol, path)                                                                                                             \
-    __asm__(OS_BEGIN_CONSTANT #symbol ":\n.incbin \"" path "\"\n.byte 0\n.popsection");                                                    \
-    extern char(symbol)[] __attribute__((visibility("hidden")))
 
 /* Repeats a call that a signal has interrupted. */
 #define OS_RETRY(call)                                                                                                                     \

@@ -1,7 +1,6 @@
 /* Replaces broker/main.c in the static program. */
 #include "broker/cli/command/cli.h"
 #include "common/array.h"
-#include "common/os/os.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +8,9 @@
 #include <unistd.h>
 
 /* The libraries' licences must go with every copy of the program. */
-OS_EMBED(licenses, "licenses.txt");
+static const unsigned char licenses[] = {
+#embed < licenses.txt>
+};
 
 /* A distribution's OpenSSL knows where the trusted certificates are. This one has to be told, also for libcurl and librdkafka. */
 static void find_system_certificates(void)
@@ -26,7 +27,7 @@ static void find_system_certificates(void)
 
 int main(int argc, char **argv)
 {
-    if (argc == 2 && strcmp(argv[1], "--licenses") == 0) return fputs(licenses, stdout) == EOF;
+    if (argc == 2 && strcmp(argv[1], "--licenses") == 0) return fwrite(licenses, sizeof licenses, 1, stdout) != 1;
     find_system_certificates();
     return cli_main(argc, argv);
 }

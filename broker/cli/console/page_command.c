@@ -127,7 +127,7 @@ static struct slice tidy_command_messages(struct page_job *job, const char *comm
 
 static unsigned status_of_command_error(enum kafka_error error)
 {
-    switch (error) {
+    switch ((int)error) {
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:

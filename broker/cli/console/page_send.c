@@ -125,7 +125,7 @@ static struct buf *build_posted_batch(const struct posted_record *posted)
 /* HTTP_TIMED_OUT stands for every error that may come after the append. */
 static unsigned status_of_refusal(enum kafka_error error)
 {
-    switch (error) {
+    switch ((int)error) {
     case KAFKA_MESSAGE_TOO_LARGE:
     case KAFKA_RECORD_LIST_TOO_LARGE: return HTTP_TOO_LARGE;
     case KAFKA_INVALID_RECORD:

@@ -16,7 +16,7 @@ int16_t source_version(const struct api_versions_response *versions, int16_t api
     return -1;
 }
 
-enum kafka_error source_metadata_request(const struct api_versions_response *versions, struct metadata_request *request)
+int16_t source_metadata_request(const struct api_versions_response *versions, struct metadata_request *request)
 {
     int16_t version = source_version(versions, API_METADATA, METADATA_VERSION_MAX);
     *request = (struct metadata_request){.topics_count = -1};

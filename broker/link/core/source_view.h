@@ -19,7 +19,7 @@ struct source_view {
 /* The highest version of the API that the source has, but at most `max`; -1: it lacks the API. */
 int16_t source_version(const struct api_versions_response *versions, int16_t api_key, int16_t max);
 /* Fills the request for all topics, and returns its version. -1: the source is older than Kafka 2.1. */
-enum kafka_error source_metadata_request(const struct api_versions_response *versions, struct metadata_request *request);
+int16_t source_metadata_request(const struct api_versions_response *versions, struct metadata_request *request);
 
 /* Both responses must outlive the view. */
 void source_view_init(struct source_view *view, const struct api_versions_response *versions, struct metadata_response *metadata,
