@@ -47,10 +47,10 @@ long-analysis: ## long: lint, the thread sanitizer, counts of instructions, fuzz
 	@$(call PREPARE,long)
 	@tests/run.py --name $@ -t 7200 $(LINT_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(ANALYSIS_RUN_ASAN) \
-	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SHARDS_BUILD=tsan tests/system/server/shards.sh' \
-	    'SKIFF_BUILD=tsan tests/system/console/sign_on.sh' 'SKIFF_BUILD=tsan tests/system/console/acting.sh' \
-	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.sh \
-	  --after '$(BUILD) MODE=release $(PACKAGED)' '$(MEASURED) tests/bench/instructions.sh' \
+	  --after '$(BUILD) MODE=tsan threads-build' $(THREADED) 'SKIFF_BUILD=tsan tests/system/server/shards.sh' \
+	    'SKIFF_BUILD=tsan tests/system/console/sign_on.py' 'SKIFF_BUILD=tsan tests/system/console/acting.py' \
+	  --after '$(BUILD) MODE=release lint' tests/bench/instructions.py \
+	  --after '$(BUILD) MODE=release $(PACKAGED)' '$(MEASURED) tests/bench/instructions.py' \
 	  $(FUZZ_RUN)
 
 test-deploy: ## long: playbooks on hosts that it boots (root), packages, the runbook, long scenarios on real nodes

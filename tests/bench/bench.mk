@@ -14,19 +14,19 @@ CHECK_NEEDS += $(DISK_TOOLS)
 bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
 bench-link: all $(B)/load
-	$(MEASURED) tests/bench/link.sh
+	$(MEASURED) tests/bench/link.py
 bench-packages: packages
 	tests/bench/packages.sh
 bench-tables: all
-	$(MEASURED) tests/bench/tables.sh
+	$(MEASURED) tests/bench/tables.py
 bench-security: all $(B)/load $(B)/acl-check
 	$(MEASURED) tests/bench/bench.sh --security
-bench-tools: all $(DISK_TOOLS)
+bench-tools: all $(DISK_TOOLS) $(B)/disk-fault.so
 bench: bench-tools $(B)/acl-check $(B)/floor $(B)/floor-small $(B)/failover-client ## measure beside Apache Kafka in one run (Maven and Java for its column)
 	$(MEASURED) tests/bench/bench.sh $(BENCH)
 # Benchmarks measure the program that packages have (deploy/optimized.mk), unless SKIFF_SERVER names another.
 bench bench-link bench-security bench-tables check-instructions: $(if $(SKIFF_SERVER),,$(PACKAGED))
 MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
-	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.sh
+	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.py
 .PHONY: check-instructions bench bench-tools bench-link bench-packages bench-security bench-tables bench-record-checks

@@ -279,7 +279,7 @@ count_instructions() {
   system=skiff-fsync
   while read -r name count; do
     record "instructions-$name" "${count//,/}"
-  done < <("$root/tests/bench/instructions.sh" | sed -nE 's/.* ([a-z]+), a request: ([0-9,]+) of .*/\1 \2/p')
+  done < <(env -C "$root" tests/bench/instructions.py | sed -nE 's/.* ([a-z]+), a request: ([0-9,]+) of .*/\1 \2/p')
 }
 
 partition_led_by() { ask describe | awk -v leader="$1" '!led && $0 ~ "Leader: " leader " " { sub(".*Partition: ", ""); print $1; led = 1 }'; }
@@ -369,7 +369,7 @@ systems_for_disks() { tr , '\n' <<<"$1" | grep -vxE 'kafka-fsync|' | paste -sd,;
 
 # With status 77, disks.py has said what this machine lacks.
 measure_disks() {
-  local systems more disks=("$root/tests/bench/disks.py" --work "$work" --append "${disk_options[@]}")
+  local systems more disks=(env -C "$root" tests/bench/disks.py --work "$work" --append "${disk_options[@]}")
   systems=$(systems_for_disks "floor,$only")
   read -ra more <<<"${DISKS-}"
   "${disks[@]}" --only "$systems" "${more[@]}" || (($? == 77))
@@ -401,12 +401,12 @@ for ((round = 1; round <= rounds; round++)); do
     run_system "$name"
   done
   if measures small && ((round == 1)); then count_instructions; fi
-  if measures kills && [[ $round == 1 && $only == *skiff-fsync* ]]; then "$root/tests/bench/pauses.sh" | grep -v '^#' | tee -a "$work/results"; fi
+  if measures kills && [[ $round == 1 && $only == *skiff-fsync* ]]; then env -C "$root" tests/bench/pauses.py | grep -v '^#' | tee -a "$work/results"; fi
   if measures disks; then measure_disks; fi
-  if measures security; then "$root/tests/bench/security.sh" 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
+  if measures security; then env -C "$root" tests/bench/security.py 1 $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"; fi
 done
 if measures manual; then measure_manual_tls_and_disks; fi
-"$root/tests/bench/report.py" all "$work/results"
-"$root/tests/bench/report.py" chart "$work/results" >"$work/chart.svg"
-"$root/tests/bench/report.py" latency "$work/results" >"$work/latency.svg"
+env -C "$root" tests/bench/report.py all "$work/results"
+env -C "$root" tests/bench/report.py chart "$work/results" >"$work/chart.svg"
+env -C "$root" tests/bench/report.py latency "$work/results" >"$work/latency.svg"
 printf '\nThe results are in %s, and their charts beside them.\n' "$work/results"

@@ -1,4 +1,10 @@
-"""See filters.sh. Each search finds nothing, so it must look at every record, and at every field that it names."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The rate at which `skiff consume` searches records, beside that at which it only decodes and prints them.
+
+  [ROUNDS=3] tests/bench/filters.py [RECORDS [FORMAT]...]
+
+Each search finds nothing, so it must look at every record, and at every field that it names.
+"""
 
 import json
 import os
@@ -6,9 +12,9 @@ import subprocess
 import sys
 import time
 
-from rig import SERVER, Node, write
+from rig import SERVER, Node, finish, write
 
-COUNT = int(sys.argv[4]) if sys.argv[4:] else 1_000_000
+COUNT = int(sys.argv[1]) if sys.argv[1:] else 1_000_000
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
 DISTINCT = 1000
 ITEM = [{"name": "sku", "type": "string"}, {"name": "count", "type": "int"}, {"name": "price", "type": "double"}]
@@ -65,10 +71,11 @@ def measure(topic, options):
 
 
 print(f"| {COUNT:,} records | search | records a second | of decode only | CPU seconds |\n|---|---|--:|--:|--:|")
-for name in sys.argv[5:] or SCHEMAS:
+for name in sys.argv[2:] or SCHEMAS:
     fill(name)
     rounds = [{search: measure(name, options) for search, options in SEARCHES.items()} for _ in range(ROUNDS)]
     best = {search: min(each[search] for each in rounds) for search in SEARCHES}
     for search, (seconds, cpu) in best.items():
         print(f"| {name} | {search} | {COUNT / seconds:,.0f} | {best['decode only'][0] / seconds:.2f} | {cpu:.2f} |", flush=True)
 node.stop()
+finish()

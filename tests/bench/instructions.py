@@ -1,4 +1,15 @@
-"""See instructions.sh. One client asks and waits, so that every request has a turn of the loop to itself."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+# alone
+"""Counts the instructions that nodes run for a request and for a megabyte, with callgrind, and compares them with instructions.txt.
+The kernel's work is not in them. They hardly depend on what else the machine does, unless the nodes get so little CPU time that their
+timers and heartbeats add to each request.
+
+  tests/bench/instructions.py [FOLDER]     keeps the profile of each case there, for callgrind_annotate
+
+SKIFF_SERVER=$PWD/build/release-optimized/skiff counts the program of packages, which has lower bounds.
+
+One client asks and waits, so that every request has a turn of the loop to itself.
+"""
 import glob
 import os
 import re
@@ -10,10 +21,14 @@ import time
 import kmsg
 import wire_cases
 from caller import Caller
-from rig import SERVER, Node, check, eventually, finish, read, write
+from rig import SERVER, Node, check, eventually, finish, read, require_programs, skip_all, write
 from wire_peer import ROOT, SCHEMA, Peer, header
 
-PROFILES = sys.argv[4] if len(sys.argv) > 4 else None
+require_programs("valgrind")
+PROGRAM = read(SERVER)
+if os.uname().machine != "x86_64" or not re.search(r"GCC: \([^)]*\) 16\.", PROGRAM) or "clang version" in PROGRAM:
+    skip_all("the bounds are for GCC 16 on x86-64")
+PROFILES = os.path.join(ROOT, sys.argv[1]) if sys.argv[1:] else None
 COLUMN = 2 if os.path.dirname(SERVER).endswith("-optimized") else 1
 BOUNDS = {cells[0].strip(): int(cells[COLUMN]) for cells in
           (line.split("|") for line in read(f"{ROOT}/tests/bench/instructions.txt").splitlines() if not line.startswith("#"))}

@@ -1,4 +1,8 @@
-"""See link.sh, and the README."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""What a link costs beside a follower and MirrorMaker 2, its lag, and the time of a promotion.
+
+  tests/bench/link.py [cpu|lag|promotion]...
+"""
 import atexit
 import os
 import selectors
@@ -12,11 +16,13 @@ from collections.abc import Callable
 
 import kmsg
 import wire_cases
+from apache_kafka import require_clients
 from clusters import Cluster, split_batches
-from rig import TOOL, eventually, read, write
+from rig import RELEASE_BUILD, ROOT, eventually, finish, read, write
 from wire_peer import SCHEMA, header
 
-ROOT, LOAD = sys.argv[4], os.path.join(os.path.dirname(TOOL), "load")
+require_clients("mirror-maker")
+LOAD = f"{RELEASE_BUILD}/load"
 ROUNDS, MEGABYTES, LAG_SECONDS = 3, 512, 5
 
 
@@ -149,5 +155,6 @@ def measure_promotion() -> None:
 
 
 PARTS: dict[str, Callable[[], None]] = {"cpu": measure_cpu, "lag": measure_lag, "promotion": measure_promotion}
-for part in sys.argv[5:] or PARTS:
+for part in sys.argv[1:] or PARTS:
     PARTS[part]()
+finish()

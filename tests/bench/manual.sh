@@ -36,7 +36,7 @@ measure_manual() {
 
 # These two programs start their own nodes, and take turns among the systems themselves.
 measure_manual_tls_and_disks() {
-  "$root/tests/bench/security.sh" "$rounds" $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"
-  "$root/tests/bench/disks.py" --work "$work" --append --disks cloud --nodes 1 --rows acks-all,large,java,commit \
+  env -C "$root" tests/bench/security.py "$rounds" $((megabytes / 2)) "$only" | sed -nE "/^(${only//,/|}) /p" | tee -a "$work/results"
+  env -C "$root" tests/bench/disks.py --work "$work" --append --disks cloud --nodes 1 --rows acks-all,large,java,commit \
     --only "$(systems_for_disks "$only")" --rounds "$rounds" --seconds 8 "${disk_options[@]}" || (($? == 77))
 }

@@ -1,11 +1,17 @@
-"""See pauses.sh, and --kills in the README."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""How long acks=all pauses when one of three nodes becomes unhealthy. Prints lines for the results of bench.sh.
+
+  tests/bench/pauses.py [FAULT...]
+
+See --kills in the README.
+"""
 import re
 import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from rig import TOOL, eventually
+from rig import TOOL, eventually, finish
 from unhealthy import FAULTS, Cluster
 
 LIMIT_S = 40  # a pause that does not end counts as this
@@ -42,7 +48,7 @@ def measure(fault: str, is_controller: bool) -> dict[str, float]:
     return {role: pause.result() for role, pause in pauses.items()}
 
 
-for kind in sys.argv[4:] or FAULTS:
+for kind in sys.argv[1:] or FAULTS:
     with ThreadPoolExecutor(2) as both:
         broker, controller = both.map(measure, (kind, kind), (False, True))
     for role in broker:
@@ -50,3 +56,4 @@ for kind in sys.argv[4:] or FAULTS:
     print(f"skiff-fsync pause-{kind}-ms {max(run.get(role, 0) for run in (broker, controller) for role in ('leader', 'follower')):.0f}")
     if "producer" in broker:
         print(f"skiff-fsync pause-{kind}-producer-ms {max(broker['producer'], controller['producer']):.0f}", flush=True)
+finish()

@@ -1,4 +1,8 @@
-"""See security.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What TLS and ACLs cost, beside Apache Kafka. Prints lines for the results of bench.sh.
+
+  tests/bench/security.py [ROUNDS [MEGABYTES [SYSTEM,...]]]
+"""
 import contextlib
 import glob
 import os
@@ -8,13 +12,16 @@ import tempfile
 import threading
 import time
 
+from apache_kafka import KAFKA_NODE, why_no_kafka
 from caller import Caller, tls_context
-from rig import SERVER, TOOL, Node, certificate, properties, read, tool
+from rig import SERVER, TOOL, Node, certificate, finish, properties, read, tool
 
-ROUNDS, MEGABYTES = map(int, sys.argv[4:6])
+DEFAULTS = ["3", "1000", "skiff-fsync,skiff-os,kafka"]
+ARGUMENTS = sys.argv[1:] + DEFAULTS[len(sys.argv) - 1:]
+ROUNDS, MEGABYTES = map(int, ARGUMENTS[:2])
 SYSTEMS = {f"skiff-{policy}": (SERVER, {"log.flush.policy": policy}) for policy in ("fsync", "os")}
-SYSTEMS.update({"kafka": (program, {}) for program in sys.argv[7:]})
-SYSTEMS = {name: system for name, system in SYSTEMS.items() if name in sys.argv[6].split(",")}
+SYSTEMS.update({} if why_no_kafka() else {"kafka": (KAFKA_NODE, {})})
+SYSTEMS = {name: system for name, system in SYSTEMS.items() if name in ARGUMENTS[2].split(",")}
 HANDSHAKES = 2000
 BATCHES = {"small": 131072, "large": 900000}  # the size of the other benchmarks, and nearly the largest that Kafka takes
 certificate("ca", "/CN=authority")
@@ -102,3 +109,4 @@ for number in range(ROUNDS + 1):
         if number or system == "kafka":
             measure(system, its_node, number)
 print("skiff-os acl-check-ns", int(subprocess.check_output([os.path.join(os.path.dirname(TOOL), "acl-check")])))
+finish()

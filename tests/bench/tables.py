@@ -1,4 +1,11 @@
-"""Measures tables in mode append, and prints the results beside their targets. README.md has the method. See tables.sh."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh
+"""What a table in mode append costs: CPU time and bytes beside pyarrow's writer, the worker's memory, and the time until a record is
+visible.
+
+  [ROUNDS=5] tests/bench/tables.py [RECORDS]
+
+Measures tables in mode append, and prints the results beside their targets. README.md has the method.
+"""
 
 import glob
 import io
@@ -18,7 +25,7 @@ import pyarrow.parquet
 import rig
 from values_lake import USUAL_TIME_MS, Lake
 
-RECORDS = int(sys.argv[4]) if len(sys.argv) > 4 else 200_000
+RECORDS = int(sys.argv[1]) if sys.argv[1:] else 200_000
 ROUNDS = int(os.environ.get("ROUNDS", 5))
 PARTITIONS = 6
 COMMIT_MS = 1000

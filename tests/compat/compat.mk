@@ -2,9 +2,9 @@
 COMPAT_RUN += $(patsubst %,tests/compat/%.sh,cleaned_logs config_values coordinator_logs dump_log kafka_files kafka_recovers \
                 request_percentage schemas/beside schemas/values streams_tests tools/beside) $(wildcard tests/compat/java_*.sh tests/compat/wire_*.sh)
 COMPAT_RUN += 'tests/compat/wire_dropped.sh --generated'
-COMPAT_RUN += 'tests/compat/expectations.sh kafka' 'tests/compat/tutorial/run.py --with-java' tests/compat/oracle/sequences.sh
-COMPAT_RUN += $(filter-out %/parts.sh,$(wildcard tests/compat/tables/*.sh))
-CHECK_RUN += tests/compat/expectations.sh tests/compat/oracle/regressions.sh tests/compat/partition_txn.sh tests/compat/tutorial/fast.sh
+COMPAT_RUN += 'tests/compat/expectations.py kafka' 'tests/compat/tutorial/run.py --with-java' tests/compat/oracle/sequences.sh
+COMPAT_RUN += $(sort $(shell find tests/compat/tables -maxdepth 1 -name '*.py' -perm -u+x))
+CHECK_RUN += tests/compat/expectations.py tests/compat/oracle/regressions.sh tests/compat/partition_txn.sh tests/compat/tutorial/fast.sh
 CHECK_RUN += tests/compat/oracle/test_allowed.py
 
 $(call tool, tests/compat/config_values.c, $(call archives,common/config))

@@ -1,14 +1,20 @@
-"""What clients and their test fixtures expect of one node across several requests. The same checks pass on Apache Kafka."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What clients and their test fixtures expect of one node across several requests.
+
+With the argument `kafka`, the same checks run on Apache Kafka.
+"""
 
 import glob
 import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 
 import wire_cases as w
-from rig import Node, check, eventually, finish, matches, same, tool
+from apache_kafka import require_kafka
+from rig import SERVER, Node, check, eventually, finish, matches, same, tool
 from wire_peer import Peer, error_codes
 
-IS_KAFKA = sys.argv[4:] == ["kafka"]
+IS_KAFKA = sys.argv[1:] == ["kafka"]
+PROGRAM = require_kafka() if IS_KAFKA else SERVER
 BROKER, DELETE = 4, 1
 UNKNOWN_TOPIC, LOADING, BATCH_TOO_LARGE, POLICY_VIOLATION, NO_GROUP, NO_SESSION = 3, 14, 18, 44, 69, 70
 
@@ -133,7 +139,7 @@ def fixtures_find_their_lines(peer, node):
 
 
 def check_node(shards):
-    node = Node(f"shards-{shards}", {"PLAINTEXT": "PLAINTEXT"}, {"num.shards": shards, "offsets.topic.num.partitions": 5}).start()
+    node = Node(f"shards-{shards}", {"PLAINTEXT": "PLAINTEXT"}, {"num.shards": shards, "offsets.topic.num.partitions": 5}, PROGRAM).start()
     peer = Peer(node.address("PLAINTEXT"))
     acknowledged_records_are_there(peer)
     for version in (7, 12):

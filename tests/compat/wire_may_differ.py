@@ -111,6 +111,6 @@ MAY_DIFFER_WHEN_DROPPED = [
     ("DescribeConfigs", ".*", r"'message\.(downconversion\.enable|format\.version|timestamp\.(difference|after)\.max\.ms)'|'(16|32)'\]", "the settings are those of Kafka 4"),
     ("DescribeAcls", r"0 (ResourceTypeFilter|Operation|PermissionType) (99|-1|-2|the .*)", "Kafka (0|''), Skiff (42|'text')", "a number without a meaning is refused; to Kafka it matches nothing"),
     ("DescribeLogDirs", "0 Topics null", r"Topics\['made-", "CreateTopics 0 cannot only check, so its differences leave topics behind"),
-    ("OffsetCommit|OffsetFetch", r"0 .*", "", "Kafka serves version 0 only with ZooKeeper; tests/system/handlers/old_versions.sh has Skiff's answers"),
+    ("OffsetCommit|OffsetFetch", r"0 .*", "", "Kafka serves version 0 only with ZooKeeper; tests/system/handlers/old_versions.py has Skiff's answers"),
     ("OffsetCommit", r"1 twice", r"length: Kafka 1, Skiff 2", "one answer for each entry, as in Kafka 4"),
 ]

@@ -1,11 +1,12 @@
-"""MIT's KDC on loopback, for the realm TEST, after use_kdc of kdc.sh. Its files are in the current directory."""
+"""MIT's KDC on loopback, for the realm TEST. Its files are in the current directory."""
 import atexit
+import glob
 import os
 import shutil
 import socket
 import subprocess
 
-from rig import eventually, reserve_port, write
+from rig import ROOT, eventually, reserve_port, skip_all, write
 
 PROFILE = """[libdefaults]
 default_realm = TEST
@@ -30,9 +31,19 @@ db_module_dir = {libraries}/krb5/plugins/kdb
 """
 
 
+def use_kdc():
+    """Unpacks the KDC, lets this process and its children find it, and returns the folder of its libraries."""
+    if subprocess.run(["bash", "-c", 'root=$0 && . "$root/tests/support/kdc.sh" && unpack_kdc', ROOT], capture_output=True).returncode:
+        skip_all("apt-get cannot download MIT's KDC")
+    unpacked = f"{ROOT}/build/kerberos/usr"
+    [libraries] = glob.glob(f"{unpacked}/lib/*-linux-gnu")
+    os.environ.update(PATH=f"{os.environ['PATH']}:{unpacked}/bin:{unpacked}/sbin", SASL_PATH=f"{libraries}/sasl2")
+    return libraries
+
+
 class Kdc:
     def __init__(self):
-        self.port, libraries = reserve_port(), os.environ["KDC_LIBRARIES"]
+        self.port, libraries = reserve_port(), use_kdc()
         self.profile = write("krb5.conf", PROFILE.format(port=self.port, here=os.getcwd(), libraries=libraries))
         os.environ.update(KRB5_CONFIG=self.profile, KRB5CCNAME=f"FILE:{os.getcwd()}/tickets")
         self.environment = {**os.environ, "KRB5_KDC_PROFILE": self.profile, "LD_LIBRARY_PATH": libraries}

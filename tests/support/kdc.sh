@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Sourced after lib.sh. Debian's KDC is unpacked and not installed, because its package would start a service.
+# Sourced with `root` set. Debian's KDC is unpacked and not installed, because its package would start a service.
 kdc_dir=$root/build/kerberos
 
 unpack_kdc() (
@@ -10,10 +10,3 @@ unpack_kdc() (
   for package in *.deb; do dpkg -x "$package" . || exit; done
   touch unpacked
 )
-
-# For kdc.py.
-use_kdc() {
-  unpack_kdc >/dev/null 2>&1 || skip_all "apt-get cannot download MIT's KDC"
-  KDC_LIBRARIES=$(echo "$kdc_dir"/usr/lib/*-linux-gnu)
-  export KDC_LIBRARIES PATH=$PATH:$kdc_dir/usr/bin:$kdc_dir/usr/sbin SASL_PATH=$KDC_LIBRARIES/sasl2
-}

@@ -1,20 +1,40 @@
-"""Nodes, certificates and TAP for tests in Python. Their arguments are a work directory, the server and the tools' program."""
+"""Nodes, certificates and TAP for tests in Python.
+
+A test is a program that is started in the root of the checkout. Its first line names the folders from which it imports. Importing this
+module moves it to a work folder of its own, build/integration/NAME, which stays unless the test reaches finish() without a failure.
+
+    SKIFF_BUILD    the folder of build/ that has the program, such as asan; the default is release
+    SKIFF_SERVER   another program for the nodes
+    TEST_SUFFIX    tests/run.py adds it to the name of the work folder, so that runs side by side stay apart
+    TEST_WORK      a work folder that the calling script has made, and will remove
+"""
 import atexit
 import glob
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
 import sys
 import time
+from pathlib import Path
 
-WORK, SERVER, TOOL = sys.argv[1:4]
-TEST = os.path.basename(sys.argv[0])[:-3]
+from features import why_lacking
+
+ROOT = str(Path(__file__).resolve().parents[2])
+TEST = Path(sys.argv[0]).stem
+BUILD = os.environ.get("SKIFF_BUILD") or "release"
+RELEASE_BUILD = f"{ROOT}/build/release"  # has the programs that only tests use, such as probe
+SERVER = os.path.abspath(os.environ.get("SKIFF_SERVER") or f"{ROOT}/build/{BUILD}/skiff")
+# A test starts hundreds of commands, and each would pay for the address sanitizer's start and its search for leaks.
+TOOL = f"{RELEASE_BUILD}/skiff" if BUILD == "asan" else f"{ROOT}/build/{BUILD}/skiff"
+CALLERS_WORK = os.environ.pop("TEST_WORK", None)
+WORK = CALLERS_WORK or f"{ROOT}/build/integration/{TEST}{os.environ.get('TEST_SUFFIX', '')}"
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-os.chdir(WORK)
 failures = []
+has_passed = False
 
 
 def check(name, is_good, shown=""):
@@ -34,7 +54,68 @@ def matches(name, expression, text):
 
 
 def finish():
-    sys.exit(1 if failures else 0)
+    global has_passed
+    has_passed = not failures
+    sys.exit(0 if has_passed else 1)
+
+
+def skip(name, reason):
+    print(f"ok - {TEST}: {name} # SKIP {reason}", flush=True)
+
+
+def skip_all(reason):
+    print(f"1..0 # SKIP {TEST}: {reason}", flush=True)
+    finish()
+
+
+def require_programs(*names):
+    for name in names:
+        if not shutil.which(name):
+            skip_all(f"{name} is not installed")
+
+
+def require_features(*names):
+    for name in names:
+        if reason := why_lacking(name):
+            skip_all(reason)
+
+
+def _remove_work():
+    if has_passed and not CALLERS_WORK:
+        shutil.rmtree(WORK, ignore_errors=True)
+
+
+def _end_by_signal(number, _frame):
+    """SystemExit would first wait for the test's threads, which go on as long as their nodes run."""
+    failures.append(signal.Signals(number).name)
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    os._exit(1)
+
+
+def _begin():
+    sys.argv[0] = os.path.abspath(sys.argv[0])
+    os.environ.update(
+        PYTHONPATH=os.pathsep.join(map(os.path.abspath, os.environ.get("PYTHONPATH", "").split(os.pathsep))),
+        PYTHONDONTWRITEBYTECODE="1",
+        SKIFF_PROFILE="",  # no test may reach the cluster of its user's current profile
+        SKIFF_CORES="1",  # nodes have the same shards, and so the same folders, on every machine
+    )
+    for program in SERVER, TOOL:
+        if not os.access(program, os.X_OK):
+            check(f"{program} is built", False)
+            finish()
+    if not CALLERS_WORK:
+        shutil.rmtree(WORK, ignore_errors=True)
+        os.makedirs(WORK)
+    os.chdir(WORK)
+    atexit.register(_remove_work)  # the first, so it runs when all nodes have ended
+    for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+        signal.signal(number, _end_by_signal)
+    require_programs("openssl")
+
+
+_begin()
 
 
 def eventually(is_so, seconds=60):

@@ -1,10 +1,11 @@
 # Tests with real processes. Every executable script in a folder here is a test of `make check`, unless a list below names it.
-system = $(foreach name,$1,$(or $(sort $(wildcard tests/system/$(name).sh)),$(error tests/system/$(name).sh is not there)))
-stores = $(patsubst %,tests/system/store/%.py,$1)
+SYSTEM_PROGRAMS := $(sort $(shell find tests/system -maxdepth 2 '(' -name '*.sh' -o -name '*.py' ')' -perm -u+x))
+system = $(foreach name,$1,$(or $(filter $(SYSTEM_PROGRAMS),$(sort $(wildcard $(addprefix tests/system/$(name),.sh .py)))), \
+           $(error tests/system/$(name) is no executable script)))
+stores = $(call system,$(addprefix store/,$1))
 NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data runbook/installed \
-              released/scripts soak/soak link/life tier/any_s3)
-SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(sort $(shell find tests/system -maxdepth 2 -name '*.sh' -perm -u+x))) \
-                $(call stores,stores store_credentials stores_long other_stores) tests/system/soak/test_samples.py
+              released/scripts soak/soak link/life tier/any_s3 nodes/ask runbook/queries soak/samples store/faulty_s3 tables/python)
+SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(SYSTEM_PROGRAMS))
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
                   $(call system,$(addprefix security/,tls jks sasl kerberos issuers acls rights tool_apis passwords ports implied_listener))
@@ -19,7 +20,7 @@ DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mix
                          released/tool_apis_mixed released/links released/implied_upgrade runbook/jobs runbook/alerts tier/released_store)
 DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory verify/mistakes verify/stalled_clients \
                 verify/rewound_pipeline replication/busy_core)
-COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients security/rights_beside_kafka \
+COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
 CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps link/logins link/selection link/advice link/msk \
@@ -27,7 +28,7 @@ CHECK_RUN_ASAN += $(call system,link/standby link/stuck link/ending link/gaps li
 CHECK_RUN_ASAN += $(call system,tables/life tables/failover)
 DEPLOY_RUN += $(call system,link/verified link/tiered tables/unclean)
 COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka link/moved_groups) \
-              $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.sh',2.8.2 3.9.2)
+              $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.py',2.8.2 3.9.2)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
@@ -35,30 +36,30 @@ UPGRADE_RUN += $(call system,released/site_upgrade released/chart_values)
 SCALE_RUN += $(call system,scale/thirty_nodes)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
           $(UPGRADE_RUN) $(SCALE_RUN)
-CHECK_RUN += $(filter-out $(LISTED) %/costs.sh %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
+CHECK_RUN += $(filter-out $(LISTED) %/costs.py %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
-CHECK_RUN += 'tests/system/security/costs.sh Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
-             'tests/system/security/costs.sh Batches'
+CHECK_RUN += 'tests/system/security/costs.py Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
+             'tests/system/security/costs.py Batches'
 # It counts the node's CPU time during a ping, which includes the time for which the test itself waits for a core.
-DEPLOY_RUN_ALONE += 'tests/system/security/costs.sh --all'
+DEPLOY_RUN_ALONE += 'tests/system/security/costs.py --all'
 DEPLOY_RUN += 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
-CHECK_RUN += 'tests/system/console/records.sh three_bad with_markup few_rights no_script'
-DEPLOY_RUN += 'RECORDS=1000000 SKIFF_BUILD=release tests/system/console/records.sh three_bad'
-CHECK_RUN += 'tests/system/replication/busy_core.sh 5'
-DEPLOY_RUN += 'tests/system/cli/find_and_send.sh 1000000' $(call system,cli/share_state cli/list_gaps)
-DEPLOY_RUN += 'tests/system/replication/demotion.sh --broker'
-COMPAT_RUN += 'tests/system/cli/tool_inputs.sh --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
-COMPAT_RUN += 'tests/system/migrate/link_ending.sh --kafka' $(call system,cli/on_kafka)
-COMPAT_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
-CONTAINERS_RUN += 'tests/system/security/jks.sh --kafka' 'tests/system/security/kerberos.sh --kafka'
+CHECK_RUN += 'tests/system/console/records.py three_bad with_markup few_rights no_script'
+DEPLOY_RUN += 'RECORDS=1000000 tests/system/console/records.py three_bad'
+CHECK_RUN += 'tests/system/replication/busy_core.py 5'
+DEPLOY_RUN += 'tests/system/cli/find_and_send.py 1000000' $(call system,cli/share_state cli/list_gaps)
+DEPLOY_RUN += 'tests/system/replication/demotion.py --broker'
+COMPAT_RUN += 'tests/system/cli/tool_inputs.py --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
+COMPAT_RUN += 'tests/system/migrate/link_ending.py --kafka' $(call system,cli/on_kafka)
+COMPAT_RUN += 'tests/system/security/rights.py --kafka' 'tests/system/security/jks.py --kafka' 'tests/system/security/kerberos.py --kafka'
+CONTAINERS_RUN += 'tests/system/security/jks.py --kafka' 'tests/system/security/kerberos.py --kafka'
 # These reach each library of the static program.
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
                 console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
-ANALYSIS_RUN_ASAN += 'SANITIZED=1 tests/system/security/transition.sh' $(call system,cli/send_again)
+ANALYSIS_RUN_ASAN += $(patsubst %,'SKIFF_BUILD=asan %',$(call system,security/transition cli/send_again))
 
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
@@ -90,7 +91,7 @@ soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--m
 LIFE_MINUTES ?= 30
 link-soak: ## long: a standby of Kafka without a person, then a drill and a promotion (LIFE_MINUTES=30; Java and Maven)
 	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t $$(($(LIFE_MINUTES) * 60 + 3600)) 'tests/system/link/life.sh $(LIFE_MINUTES)'
+	@tests/run.py --name $@ -t $$(($(LIFE_MINUTES) * 60 + 3600)) 'tests/system/link/life.py $(LIFE_MINUTES)'
 
 CUTS ?= 12
 power-cuts: ## long: power cuts on ext4, XFS and Btrfs (root; CUTS=12 in each run)
@@ -119,6 +120,6 @@ check-kernel-tls: $(call system,security/kernel_tls)
 test-cross: $(call system,install/arm64)
 test-packages: $(call system,install/testcontainers install/fresh_clone)
 check-integration check-kernel-tls test-cross test-packages: release-build
-	tests/run.py --name $@ -t 3600 $(filter %.sh,$^)
+	tests/run.py --name $@ -t 3600 $(filter tests/%,$^)
 .PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
         check-examples check-integration check-kernel-tls test-cross test-packages

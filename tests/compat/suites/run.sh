@@ -65,5 +65,4 @@ isolated=(unshare --net --pid --fork --kill-child --mount-proc)
 "${isolated[@]}" true 2>/dev/null || skip_all "this user cannot make namespaces"
 set_up_once >"$work/set-up.log" 2>&1 </dev/null || skip_all "it cannot be fetched and built: $(tail -n 1 "$work/set-up.log")"
 
-"${isolated[@]}" \
-  python3 -B "$here/suites.py" "$work" "$(realpath "$skiff")" "$tools/skiff" "$source_dir" "${2-}" || failures=1
+TEST_WORK=$work SKIFF_SERVER=$skiff "${isolated[@]}" python3 "$here/suites.py" "$source_dir" "${2-}" || failures=1

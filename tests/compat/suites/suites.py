@@ -13,7 +13,7 @@ from cluster import Cluster, logins, node
 from rig import AUTHORIZER, WORK, certificate, check, eventually, finish, read, write
 
 HERE = Path(__file__).resolve().parent
-SOURCE, FILTER = Path(sys.argv[4]), sys.argv[5]
+SOURCE, FILTER = Path(sys.argv[1]), sys.argv[2]
 OPEN_ACLS = AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}
 
 

@@ -1,4 +1,8 @@
-"""Kafka Connect runs Debezium with its JSON converter. `skiff table infer` gives the stream its schema, and so the table its columns."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated kafka debezium
+"""Debezium follows a table of MariaDB's, and Skiff's table in mode latest ends equal to it.
+
+Kafka Connect runs Debezium with its JSON converter. `skiff table infer` gives the stream its schema, and so the table its columns.
+"""
 
 import json
 import os

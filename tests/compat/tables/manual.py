@@ -1,4 +1,8 @@
-"""See manual.sh. Only the names of hosts and places in the examples are replaced."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated
+"""The examples of the manual's page on tables, on the default ports of a network of their own.
+
+Only the names of hosts and places in the examples are replaced.
+"""
 
 import atexit
 import os

@@ -1,4 +1,8 @@
-"""`skiff table run` writes tables in a folder from the topics of Apache Kafka."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated kafka
+"""`skiff table run` against Apache Kafka: transactions, kills, a restart of the broker, a gap by retention, and the mode latest.
+
+`skiff table run` writes tables in a folder from the topics of Apache Kafka.
+"""
 
 import json
 import os

@@ -1,4 +1,8 @@
-"""After each thing that Spark does, the table has each record once, except those that Spark has deleted."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated fixture spark
+"""Spark deletes, rewrites, expires and rolls back through Iceberg's REST fixture, while Skiff goes on writing the table.
+
+After each thing that Spark does, the table has each record once, except those that Spark has deleted.
+"""
 
 import datetime
 import itertools

@@ -1,4 +1,4 @@
-"""Other people's programs that read Iceberg tables. tests/compat/tables/parts.sh installs them.
+"""Other people's programs that read Iceberg tables. support/python.sh installs them.
 
 Each `read_*` function returns the rows as dictionaries, in no particular order. A map is a list of pairs of key and value. `where` is a
 condition in the reader's own language. Nothing here downloads anything, or listens on an address other than loopback.

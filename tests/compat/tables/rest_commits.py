@@ -1,4 +1,8 @@
-"""A node's worker and `skiff table run` write one table in Iceberg's REST fixture."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated fixture
+"""Iceberg's own REST catalog decides between two writers that are killed, and whose commits are lost, late or not answered.
+
+A node's worker and `skiff table run` write one table in Iceberg's REST fixture.
+"""
 
 import os
 import signal

@@ -1,4 +1,8 @@
-"""Each way to log in to a REST catalog, right and wrong. All secrets here begin with "secret", so one search finds any that is shown."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated seaweedfs fixture
+"""Tokens, OAuth, Amazon's signature and vended credentials, which proxies demand in front of Iceberg's REST fixture and SeaweedFS.
+
+Each way to log in to a REST catalog, right and wrong. All secrets here begin with "secret", so one search finds any that is shown.
+"""
 
 import itertools
 import json

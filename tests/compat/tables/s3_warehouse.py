@@ -1,4 +1,8 @@
-"""Warehouses on SeaweedFS, without an external catalog."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh isolated seaweedfs localhost
+"""The built-in catalog on SeaweedFS: the node's confined worker writes it, the node serves it, and real readers read it.
+
+Warehouses on SeaweedFS, without an external catalog.
+"""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What the tests of tables with outside services share. support/services.sh says where they run."""
+"""What the tests of tables with outside services share. support/python.sh says where they run."""
 
 import atexit
 import collections

@@ -1,4 +1,11 @@
-"""Runs the parts of values.sh. Each part fills its topics and returns the checks, which run when the node has written the tables."""
+#!/usr/bin/env -S tests/compat/tables/support/python.sh schemas optional-spark
+"""Records go through a node into tables, and pyiceberg, DuckDB, ClickHouse and Spark return what the formats' own libraries decode, with
+and without filters. VALUE_SCHEMAS=N sets the number of generated schemas of each format, and GENERATED_SEED=N chooses others.
+
+  [TABLE_READERS='duckdb spark'] tests/compat/tables/values.py [PART]...      PARTS lists them
+
+Each part fills its topics and returns the checks, which run when the node has written the tables.
+"""
 
 import os
 import pathlib
@@ -28,7 +35,7 @@ PARTS = {
 }
 
 lake = Lake()
-checks = [check for name in sys.argv[4:] or PARTS for check in PARTS[name](lake)]
+checks = [check for name in sys.argv[1:] or PARTS for check in PARTS[name](lake)]
 lake.await_tables()
 for check in checks:
     check()

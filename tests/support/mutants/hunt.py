@@ -79,7 +79,7 @@ class Script(Hunter):
 
 
 def hunter_of(row: Row) -> Hunter:
-    kind = Script if row.hunter.endswith(".sh") else TestProgram if "/test_" in row.hunter else Hunter
+    kind = Script if row.hunter.endswith((".sh", ".py")) else TestProgram if "/test_" in row.hunter else Hunter
     return kind(row.hunter)
 
 

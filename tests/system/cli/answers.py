@@ -1,4 +1,5 @@
-"""See answers.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/faults python3 -B
+"""Commands that must not give a sure answer that is wrong: after a long prompt, with times, with client files, and about schemas."""
 
 import subprocess
 import time
@@ -6,10 +7,11 @@ from datetime import datetime, timedelta, timezone
 
 import secured_node
 from lossy_proxy import LossyProxy
-from rig import SERVER, Node, certificate, check, eventually, finish, matches, properties, same, write
+from rig import SERVER, Node, certificate, check, eventually, finish, matches, properties, require_features, same, write
 from secured_node import ADMIN_PASSWORD, User
 from typed import on_terminal
 
+require_features("pseudo-terminals")
 TIMEOUT_MS = 1000
 node = secured_node.start(**{"ssl.client.auth": "requested"})
 admin = User(node)

@@ -1,4 +1,5 @@
-"""See apply.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""skiff export, plan and apply, on a secured node."""
 
 import json
 import os

@@ -1,4 +1,8 @@
-"""See find_and_send.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A user finds the three bad records among many, corrects one, and sends it again.
+
+  tests/system/cli/find_and_send.py [RECORDS]
+"""
 
 import json
 import subprocess
@@ -6,7 +10,7 @@ import sys
 
 from rig import SERVER, Node, finish, matches, same, write
 
-COUNT = int(sys.argv[4]) if sys.argv[4:] else 4000
+COUNT = int(sys.argv[1]) if sys.argv[1:] else 4000
 FIELDS = [{"name": "id", "type": "long"}, {"name": "status", "type": "string"}, {"name": "total", "type": "int"}]
 node = Node("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.listener": "127.0.0.1:0"}).start()
 

@@ -1,4 +1,5 @@
-"""See grammar.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Each `skiff NOUN VERB` has the same options, help, exit statuses, suggestions and completion. Needs no cluster."""
 
 import json
 import os

@@ -1,4 +1,5 @@
-"""See list_gaps.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""What the commands do about things that a list lacks: hidden by ACLs, on a node that is down, or created after the start."""
 
 import json
 import string

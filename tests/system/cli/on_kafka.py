@@ -1,5 +1,7 @@
-"""See on_kafka.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""Skiff's commands on Apache Kafka, where some of what they rely on is hidden or missing."""
 
+from apache_kafka import require_kafka
 from clusters import Cluster
 from rig import AUTHORIZER, finish, jaas, matches, properties, write
 from typed import run, says
@@ -15,7 +17,7 @@ LOGIN = {
     "sasl.mechanism": "SCRAM-SHA-512",
     "sasl.jaas.config": jaas("Scram", username="admin", password="secret"),
 }
-kafka = Cluster("kafka", 1, SETTINGS, protocols={"SASL": "SASL_PLAINTEXT"}).start()
+kafka = Cluster("kafka", 1, SETTINGS, require_kafka(), protocols={"SASL": "SASL_PLAINTEXT"}).start()
 AT = f"-b {kafka.address}"
 
 says(f"user create admin {AT}", 0, "Created user", "secret")

@@ -1,4 +1,5 @@
-"""See reading.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""skiff consume: which schema decodes a record, the marks, the filters, the decoders, formats, and several topics."""
 
 import http.server
 import json

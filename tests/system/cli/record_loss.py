@@ -1,14 +1,19 @@
-"""See record_loss.sh. The node checks retention once an hour, so the records stay for the next case."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A change of settings that deletes records says how many, and asks on a terminal.
+
+The node checks retention once an hour, so the records stay for the next case.
+"""
 
 import os
 import re
 import time
 
 import wire_cases
-from rig import AUTHORIZER, Node, finish, jaas, matches, properties, same, write
+from rig import AUTHORIZER, Node, finish, jaas, matches, properties, require_features, same, write
 from typed import column, on_terminal, run, says
 from wire_peer import Peer
 
+require_features("pseudo-terminals")
 os.environ["XDG_CONFIG_HOME"] = os.path.abspath("config")
 os.environ["SKIFF_PROFILE"] = "admin"
 SETTINGS = {

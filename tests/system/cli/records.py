@@ -1,4 +1,5 @@
-"""See records.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""skiff produce, consume and schema, on a secured node."""
 
 import json
 import os

@@ -1,4 +1,5 @@
-"""See reports.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""skiff cluster connections and bundle, on a secured node with two shards."""
 
 import os
 import stat

@@ -1,4 +1,5 @@
-"""See same_facts.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""Command line, console, metrics and doctor give the same facts: lags, transactions, few rights, a stuck link, an offline partition."""
 
 import json
 import re

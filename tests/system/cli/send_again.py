@@ -1,4 +1,5 @@
-"""See send_again.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""skiff produce: records that are sent again, and what it points out before it writes."""
 
 import base64
 import json

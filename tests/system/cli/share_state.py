@@ -1,4 +1,5 @@
-"""See share_state.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""The broker with a share group's state is down, while the group's coordinator and its partition's leader run."""
 
 from clusters import Cluster, batch
 from rig import finish

@@ -1,4 +1,7 @@
-"""See tool_inputs.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What works with Kafka's tools works with Skiff's, and every command finds the same cluster.
+  --kafka: gives the same files and arguments to Kafka's tools instead.
+"""
 import atexit
 import base64
 import http.server
@@ -7,16 +10,20 @@ import os
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 import urllib.parse
 
 import wire_cases
+from apache_kafka import KAFKA_TOOL, require_kafka
 from caller import Caller
 from issuer import SigningKey, bearer_settings, key_set
 from linked_copy import check_link_login
 from rig import TOOL, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
-KAFKA_TOOL = os.environ.get("KAFKA_TOOL")
+WITH_KAFKA = "--kafka" in sys.argv
+if WITH_KAFKA:
+    require_kafka()
 CLUSTER_ID = "/wjUIsVZREu3GAjEZQ+I6Q=="
 INT_MAX, YEAR_MS = 2**31 - 1, 365 * 86_400_000
 
@@ -31,7 +38,7 @@ node = Node("node", {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "OAUTH": "SASL_PLAI
 
 
 def launch(name, *words, listener="PLAINTEXT"):
-    program = [KAFKA_TOOL, "kafka-" + name] if KAFKA_TOOL else [TOOL, name]
+    program = [KAFKA_TOOL, "kafka-" + name] if WITH_KAFKA else [TOOL, name]
     process = subprocess.Popen([*program, "--bootstrap-server", node.address(listener), *map(str, words)], text=True,
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     atexit.register(process.kill)
@@ -48,7 +55,7 @@ def run(name, *words, text="", listener="PLAINTEXT"):
 def late_broker():
     tool("storage", "format", "-c", node.config(), "-t", CLUSTER_ID)
     early = launch("topics", "--create", "--topic", "t", "--config", "retention.ms=-1")  # it gets a record of 1970
-    if not KAFKA_TOOL:
+    if not WITH_KAFKA:
         early.stderr.readline()
     node.start()
     matches("a tool waits for a broker that starts later", "Created topic t", early.communicate(timeout=300)[0])
@@ -178,7 +185,7 @@ late_broker()
 files()
 tokens()
 times_and_plans()
-if not KAFKA_TOOL:
+if not WITH_KAFKA:
     deletions()
     one_cluster()
     copied_config()

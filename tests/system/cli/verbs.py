@@ -1,14 +1,16 @@
-"""See verbs.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The verbs of topic, group, acl, user, quota, txn, node and cluster on one secured node; prompts and progress on a terminal."""
 import os
 import subprocess
 import sys
 import threading
 from pathlib import Path
 
-from rig import AUTHORIZER, TOOL, Node, check, eventually, finish, jaas, matches, properties, reserve_port, same, write
+from rig import AUTHORIZER, TOOL, Node, check, eventually, finish, jaas, matches, properties, require_features, reserve_port, same, write
 from typed import column, objects, on_terminal, run, says
 from wire_peer import Peer
 
+require_features("pseudo-terminals")
 os.environ["XDG_CONFIG_HOME"] = os.path.abspath("config")
 os.environ["SKIFF_PROFILE"] = "admin"
 DISKS = [os.path.abspath(name) for name in ("disk1", "disk2")]

@@ -1,4 +1,5 @@
-"""See acting.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The node checks a login once and then acts for the user: brokers, controllers and registries see that user and the visitor's address."""
 
 import os
 import shutil

@@ -1,4 +1,8 @@
-"""See console.sh. The cases share one cluster and one tab, and run in their order. Arguments choose cases by a part of their names."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Each job of the console in headless Chromium, on three secured nodes. SCREENSHOTS=DIR keeps pictures of each page.
+
+The cases share one cluster and one tab, and run in their order. Arguments choose cases by a part of their names.
+"""
 
 import contextlib
 import datetime
@@ -13,11 +17,12 @@ from urllib.parse import quote
 
 import wire_cases
 from console_tab import MARKUP, ConsoleTab
-from rig import TOOL, Node, check, eventually, finish, tool, write
+from rig import TOOL, Node, check, eventually, finish, require_programs, tool, write
 from secured import PLAIN_USERS, SecuredCluster, Visitor
 from wire_peer import ask_any
 from wire_transact import transact
 
+require_programs(os.environ.get("CHROMIUM", "chromium"))
 DENIED = "uthoriz"
 IDLE_GROUP = "idle " + MARKUP
 HOUR_AGO_MS = int(time.time() - 3600) * 1000
@@ -574,7 +579,7 @@ with contextlib.ExitStack() as stack:
     tab = stack.enter_context(contextlib.closing(ConsoleTab(log)))
     tab.call("Security.setIgnoreCertificateErrors", ignore=True)  # the test's own authority
     for name, case in list(globals().items()):
-        if not name.startswith("case_") or (sys.argv[4:] and not any(word in name for word in sys.argv[4:])):
+        if not name.startswith("case_") or (sys.argv[1:] and not any(word in name for word in sys.argv[1:])):
             continue
         try:
             case()

@@ -1,4 +1,5 @@
-"""See door.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A login at the console is never weaker than at the listener that it stands for; the console on a port of its own."""
 
 import contextlib
 import http.client

@@ -1,4 +1,5 @@
-"""See inner.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""How the console reaches brokers and registries for a user, and what nobody else gains by asking in the same way."""
 
 import contextlib
 import shutil

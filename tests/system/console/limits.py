@@ -1,4 +1,5 @@
-"""See limits.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""No visitor or user of the console shuts the others out, also behind a proxy."""
 
 import contextlib
 import os

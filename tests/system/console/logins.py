@@ -1,4 +1,5 @@
-"""See logins.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The console's logins, sessions and rights on a secured node, and the console of a node without a config."""
 
 import contextlib
 import http.client

@@ -81,7 +81,7 @@ def equal(actual, expected):
 def run_cases(scope):
     """Runs the functions named case_... in their order."""
     for name, case in list(scope.items()):
-        if not name.startswith("case_") or (sys.argv[4:] and not any(word in name for word in sys.argv[4:])):
+        if not name.startswith("case_") or (sys.argv[1:] and not any(word in name for word in sys.argv[1:])):
             continue
         try:
             case()

@@ -1,4 +1,5 @@
-"""See record_routes.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The console's routes that filter, decode, export and send records again, and the one that tells a user's rights."""
 
 import base64
 import json

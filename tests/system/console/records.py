@@ -1,4 +1,9 @@
-"""See records.sh. The cases share one node and one tab."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Records in headless Chromium: found, read and sent again. RECORDS=N is the size of the topic with the three bad ones. Arguments choose
+cases by a part of their names. SCREENSHOTS=DIR keeps pictures of each view.
+
+The cases share one node and one tab.
+"""
 
 import base64
 import contextlib
@@ -13,10 +18,11 @@ from urllib.parse import quote, urlencode
 
 from console_tab import MARKUP, ConsoleTab
 from record_rig import ORDER, PAYMENTS, api, append, ask, cluster, content, create, equal, order, run_cases, skiff, stored
-from rig import TOOL, write
+from rig import TOOL, require_programs, write
 from secured import PLAIN_USERS
 from wire_transact import transact
 
+require_programs(os.environ.get("CHROMIUM", "chromium"))
 LONG_SEARCH_S = 900  # a search gets only a small share of a busy machine
 RECORDS = int(os.environ.get("RECORDS", "3000"))
 BAD = "not in the topic's format"

@@ -1,4 +1,5 @@
-"""See sign_on.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Logins at the console with a certificate, and with OpenID Connect at a small issuer. security/keycloak.py has a real one, in Chromium."""
 
 import base64
 import concurrent.futures

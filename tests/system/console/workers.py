@@ -1,4 +1,5 @@
-"""See workers.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The console's workers have no secrets, are confined, and share a part of the node's memory limit."""
 
 import contextlib
 import os

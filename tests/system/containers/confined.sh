@@ -7,7 +7,6 @@ download() {
   unpack_kdc >/dev/null 2>&1 || { echo "apt-get cannot download MIT's KDC" && false; }
 }
 . "$(dirname "$0")/engine.sh"
-. "$root/tests/support/kdc.sh"
 confined=(--user 1000660000:4711 --read-only --cap-drop ALL --security-opt no-new-privileges)
 
 stop_status() { docker stop -t 60 kafka >/dev/null && docker wait kafka; }
@@ -38,10 +37,9 @@ tool topics --create --topic kept --config={remote.storage.enable=true,segment.m
 check "records move to the bucket" await 60 shows :100$ tool get-offsets --topic kept --time earliest-local
 check "and are read from there" has_records localhost:9092
 
-use_kdc
-python3 -c 'import signal, kdc
+TEST_WORK=$work/mounted python3 -c 'import signal, kdc
 realm = kdc.Kdc()
-realm.add("kafka/localhost"), realm.add("ann"), open("ready", "w"), signal.pause()' "$work/mounted" - - &
+realm.add("kafka/localhost"), realm.add("ann"), open("ready", "w"), signal.pause()' &
 background+=($!)
 must "a KDC starts" await 60 test -e mounted/ready
 login() { echo "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab=\"/m/${1%/*}.keytab\" principal=\"$1@TEST\";"; }

@@ -1,4 +1,5 @@
-"""See diagnoses.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""health, doctor, node list and the dashboard name the cause, and say what they have not checked."""
 import json
 import re
 import shutil

@@ -1,4 +1,5 @@
-"""See faults.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Faults on request, seen by raw requests: each effect and action, shards, a cluster, bad input and access."""
 
 import json
 import os

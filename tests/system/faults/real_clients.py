@@ -1,4 +1,9 @@
-"""See real_clients.sh. Each client has a worker with the arguments BOOTSTRAP ROLE NAME; NAME is its topic, group and all its ids.
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Real clients under each fault, the same losses by a proxy in front of Apache Kafka, and Kafka Streams under a mix (SEED=N).
+
+  real_clients.py [CLIENT | kafka]...
+
+Each client has a worker with the arguments BOOTSTRAP ROLE NAME; NAME is its topic, group and all its ids.
 
 A "plain", "idempotent" or "transactional" producer reads "begin", "commit", or a line of values to send, and prints "ok" or "error ...".
 A "classic" or "consumer" group member prints "assigned" when it gets partitions, and each value. It commits what it has printed.
@@ -12,12 +17,15 @@ import re
 import subprocess
 import sys
 
+from apache_kafka import can_use
 from faulty_node import FaultyNode, start_cluster
 from lossy_proxy import LossyProxy
-from rig import check, eventually, finish, read, same
+from rig import check, eventually, finish, read, require_programs, same
 from wire_peer import ROOT
 
-HERE, BUILT, PARTS = os.path.dirname(__file__), f"{ROOT}/build/compat", sys.argv[4:]
+require_programs("kcat")
+HERE, BUILT = os.path.dirname(__file__), f"{ROOT}/build/compat"
+PARTS = list(filter(can_use, sys.argv[1:] or ["java-4", "confluent-kafka", "franz-go", "sarama", "kafkajs", "kafka-streams", "kafka"]))
 SEED = int(os.environ.get("SEED", 1))
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]
 OF_ANY_API = {"close": True, "hang": True, "lose_answer": True, "delay_ms": 200, "throttle_ms": 200}

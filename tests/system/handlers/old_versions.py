@@ -1,4 +1,5 @@
-"""See old_versions.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What clients from the time of Kafka 2 and 3 do with the request versions that Kafka 4 has dropped."""
 
 import wire_cases
 from caller import Caller

@@ -1,4 +1,5 @@
-"""See in_sync.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""/ready?in-sync, the probe for rolling restarts. A throttle stands in for a large backlog."""
 import http.client
 import shutil
 

@@ -1,4 +1,5 @@
-"""See acls.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The scope of a link's ACLs and quotas, their withdrawal, and the audit log's lines for what nodes change by themselves."""
 
 import os
 import re

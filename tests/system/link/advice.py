@@ -1,4 +1,5 @@
-"""See advice.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What a link says about itself, and each piece of its advice, typed as it is printed."""
 
 import re
 import shlex

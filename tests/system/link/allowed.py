@@ -1,4 +1,5 @@
-"""See allowed.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Which files and addresses a link may use, and what the audit log says of them."""
 
 import os
 

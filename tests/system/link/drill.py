@@ -1,4 +1,5 @@
-"""See drill.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A failover skips nothing, does what its dry run has said, can be exact, and is undone by `follow`."""
 
 import re
 

@@ -1,4 +1,5 @@
-"""See ending.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""No consumer sees a log end in the empty batch that ends a link (X-ENDING)."""
 from pathlib import Path
 
 import wire_cases

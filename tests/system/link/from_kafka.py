@@ -1,17 +1,20 @@
-"""See from_kafka.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A move from three running brokers of Apache Kafka (KAFKA_RELEASE; 2.x has ZooKeeper), with killed leaders on both sides, and the way
+back.
+"""
 import glob
 import os
 import re
 import subprocess
-import sys
 
+from apache_kafka import KAFKA_TOOL, SMALL_JVM, kafka_version, require_clients, require_kafka
 from clusters import Cluster, Transaction, batch
 from jvm import background, use_zookeeper
-from rig import check, eventually, finish, matches, same, tool
+from rig import ROOT, check, eventually, finish, matches, same, tool
 from verifier import Verifier
 
-ROOT, RELEASE = sys.argv[4:6]
-KAFKA, KAFKA_TOOL = ROOT + "/tests/compat/kafka-node.sh", ROOT + "/tests/compat/kafka-tool.sh"
+KAFKA, RELEASE = require_kafka(SMALL_JVM), kafka_version()
+require_clients("kafka-streams")
 SETTINGS = {"min.insync.replicas": 2, "log.cleaner.dedupe.buffer.size": 1 << 21}
 fed = []
 

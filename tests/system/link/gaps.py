@@ -1,4 +1,5 @@
-"""See gaps.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A copy that the source has overtaken, or that may have missed tombstones, keeps what it has and goes on (X-GAP)."""
 from pathlib import Path
 
 import wire_cases

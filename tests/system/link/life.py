@@ -1,4 +1,8 @@
-"""See life.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A standby of three Kafka brokers with TLS gets through their ordinary life without a person. A drill, its undoing and a promotion follow.
+
+  life.py [MINUTES]     the length of that life (30); each of its events happens at least once
+"""
 
 import collections
 import itertools
@@ -8,11 +12,14 @@ import sys
 import time
 
 import wire_cases
+from apache_kafka import KAFKA_NODE, require_clients, require_kafka
 from clusters import Cluster, batch
-from life_clients import BROKER_TLS, CLIENT_CONFIG, ROOT, LongTransactions, Producer, start_flink, start_streams, start_tool, tls_address
+from life_clients import BROKER_TLS, CLIENT_CONFIG, LongTransactions, Producer, start_flink, start_streams, start_tool, tls_address
 from rig import check, eventually, finish, matches, read, same, tool
 
-MINUTES = float(sys.argv[5])
+require_kafka("-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -Xms200M -Xmx400M")
+require_clients("kafka-streams", "flink")
+MINUTES = float(sys.argv[1]) if sys.argv[1:] else 30
 WAIT_S, OUTAGE_S = 420, 35
 SETTINGS = {**BROKER_TLS, "min.insync.replicas": 2, "log.retention.check.interval.ms": 3000, "log.cleaner.backoff.ms": 3000}
 KAFKA_SETTINGS = {**SETTINGS, "inter.broker.listener.name": "SSL", "log.cleaner.dedupe.buffer.size": 1 << 21}
@@ -279,7 +286,7 @@ def promote():
     same("each group is where it stopped", offsets(kafka), offsets(skiff))
 
 
-kafka = Cluster("kafka", 3, KAFKA_SETTINGS, ROOT + "/tests/compat/kafka-node.sh", {"SSL": "SSL"}).start()
+kafka = Cluster("kafka", 3, KAFKA_SETTINGS, KAFKA_NODE, {"SSL": "SSL"}).start()
 skiff = Cluster("skiff", 3, SETTINGS, protocols={"SSL": "SSL"}).start()
 for name in ("numbers", "counted", "copied"):
     kafka.create(name, partitions=2)

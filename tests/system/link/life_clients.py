@@ -3,14 +3,12 @@
 import atexit
 import os
 import subprocess
-import sys
 import threading
 from concurrent.futures import Future
 
 from clusters import Transaction
-from rig import TOOL, certificate, properties, read
+from rig import ROOT, TOOL, certificate, properties, read
 
-ROOT = sys.argv[4]
 certificate("ca", "/CN=ca")
 STORES = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt"), "ssl.keystore.type": "PEM"}
 BROKER_TLS = {**STORES, "ssl.keystore.location": certificate("node", "/CN=node", "ca"), "ssl.client.auth": "required"}

@@ -1,4 +1,5 @@
-"""See logins.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A link with a reader's rights at a secured source; ACLs, quotas and the rate; who may steer a link."""
 import os
 import time
 

@@ -1,14 +1,15 @@
-"""See moved_groups.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""After __consumer_offsets has got more partitions, two brokers of Kafka list some groups. The link goes on copying their offsets."""
 
-import sys
 
 import wire_cases
+from apache_kafka import SMALL_JVM, require_kafka
 from clusters import Cluster, batch
 from rig import check, eventually, finish
 
 GROUPS = [f"group-{i}" for i in range(4)]
 SETTINGS = {"log.cleaner.dedupe.buffer.size": 1 << 21, "offsets.topic.replication.factor": 1}
-old, new = Cluster("kafka", 2, SETTINGS, sys.argv[4] + "/tests/compat/kafka-node.sh").start(), Cluster("skiff").start()
+old, new = Cluster("kafka", 2, SETTINGS, require_kafka(SMALL_JVM)).start(), Cluster("skiff").start()
 for topic in "orders", "__consumer_offsets":
     old.ask("CreateTopics", 3, wire_cases.create(old.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=[(0, [0])]))
 old.write("orders", batch("a", "b", "c"))

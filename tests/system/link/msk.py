@@ -1,4 +1,5 @@
-"""See msk.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Amazon MSK's IAM login for tools and links, against stand-ins on loopback for a broker of MSK and for STS."""
 
 import base64
 import contextlib

@@ -1,14 +1,16 @@
-"""See oldest_kafka.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A link from Kafka 2.1, which has no topic ids, and whose Fetch does not say where two logs diverge."""
 
-import sys
+import os
 
+from apache_kafka import KAFKA_TOOL, SMALL_JVM, require_kafka
 from clusters import Cluster, Transaction, batch
 from jvm import use_zookeeper
 from rig import check, eventually, finish, matches, same
 
-TOOLS = sys.argv[4] + "/tests/compat/"
-old, new = Cluster("kafka", 2, {"log.cleaner.dedupe.buffer.size": 1 << 21}, TOOLS + "kafka-node.sh"), Cluster("skiff")
-use_zookeeper(old, TOOLS + "kafka-tool.sh")
+os.environ["KAFKA_RELEASE"] = "2.1.1"
+old, new = Cluster("kafka", 2, {"log.cleaner.dedupe.buffer.size": 1 << 21}, require_kafka(SMALL_JVM)), Cluster("skiff")
+use_zookeeper(old, KAFKA_TOOL)
 old.start()
 new.start()
 for name in ("orders", "replaced"):

@@ -1,4 +1,5 @@
-"""See rebuilt.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The source is rebuilt with a new cluster id, or deletes a topic. What the link leaves behind keeps its records."""
 
 import os
 import pty

@@ -1,4 +1,5 @@
-"""See selection.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The options that choose what a link copies, and what it deletes."""
 
 import wire_cases
 from clusters import Cluster, batch

@@ -1,4 +1,8 @@
-"""See stale_names.sh. A proxy stands for the name, so that only new connections notice a change."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A broker's name leads to another broker for a while. When the name is right again, the cluster and its link recover without a restart.
+
+A proxy stands for the name, so that only new connections notice a change.
+"""
 
 import re
 import sys

@@ -1,4 +1,5 @@
-"""See standby.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A link between two Skiff nodes: what follows, a promotion, a reversal and a failover."""
 import json
 import re
 import urllib.error

@@ -1,4 +1,5 @@
-"""See stuck.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A source that is cut, made again, stopped or replaced: the copy stays, and `resync` is the way on."""
 import shutil
 import signal
 

@@ -1,4 +1,8 @@
-"""See switches.sh. The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Drills and switches leave nothing behind by which a later one would lose or skip records.
+
+The cases mostly wait for the link's rounds, so they run side by side, each with two clusters of its own.
+"""
 
 import itertools
 import os

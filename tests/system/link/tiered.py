@@ -1,4 +1,5 @@
-"""See tiered.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A link into tiered topics."""
 import os
 
 import wire_cases

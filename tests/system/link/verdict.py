@@ -1,4 +1,5 @@
-"""See verdict.sh. Each case has a link of its own."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""What `promote` and `reverse` say beforehand, and the losses that they refuse. Each case has a link of its own."""
 import itertools
 import threading
 

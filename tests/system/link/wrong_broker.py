@@ -1,4 +1,5 @@
-"""See wrong_broker.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The address of a source broker leads to another broker or cluster. A promotion must not take its groups for the right ones."""
 
 import wire_cases
 from clusters import Cluster, batch

@@ -1,4 +1,5 @@
-"""See idle_rolls.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""Retention, DeleteRecords, compaction and tiering close the segments of more idle partitions at once than there are file descriptors."""
 
 import os
 from pathlib import Path
@@ -6,8 +7,9 @@ from pathlib import Path
 import wire_cases
 from caller import Caller
 from clusters import Cluster, batch
-from rig import check, eventually, finish, same
+from rig import check, eventually, finish, require_programs, same
 
+require_programs("prlimit")
 FILES, PARTITIONS, VERY_MANY = 512, 200, 1200
 PATIENCE_SECONDS = 240
 OFTEN = {"log.retention.check.interval.ms": 200}

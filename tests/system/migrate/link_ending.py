@@ -1,4 +1,7 @@
-"""See link_ending.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+"""An export leaves no log that ends in a link's empty batch. Skiff adopts the result, and then serves those bytes as Kafka would.
+With --kafka, Apache Kafka serves them.
+"""
 
 import shutil
 import struct
@@ -6,9 +9,11 @@ import sys
 from pathlib import Path
 
 import wire_cases
+from apache_kafka import require_kafka
 from clusters import Cluster, Transaction, batch, split_batches
 from rig import check, eventually, finish, matches, same, tool
 
+KAFKA = require_kafka() if "--kafka" in sys.argv else None
 ENDS = {"idle": 3, "joined": 3, "aborted": 5, "gap": 6, "written": 4}
 
 
@@ -84,9 +89,9 @@ same("no index entry is left of the empty batch", b"", files(0, "joined", ".inde
 same("the snapshot at the end has no producer", bytes(4), Path("west0.data/idle-0/00000000000000000003.snapshot").read_bytes()[6:])
 
 same("check-log finds no fault", {0}, {tool("check-log", f"west0.data/{topic}-0")[0] for topic in ENDS})
-if sys.argv[4:]:
+if KAFKA:
     for node in west.nodes:
-        node.server = sys.argv[4]
+        node.server = KAFKA
     west.start()
 else:
     hand_over("adopt")
@@ -105,7 +110,7 @@ for topic in ("aborted", "gap"):
 for topic in ("idle", "joined", "aborted", "gap"):
     same(f"a consumer reads {topic}", ["a", "b", "c"], west.consume(topic, 3))
 check("the replicas agree", eventually(lambda: all(stored(0, topic) == stored(1, topic) for topic in ENDS)))
-if sys.argv[4:]:
+if KAFKA:
     west.kill()  # Kafka's last node would wait for a quorum
 else:
     west.stop()

@@ -1,3 +1,4 @@
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """`skiff server --nodes` and --print-json: the addresses, the commands on stdin, every way to end, and bad options."""
 
 import json
@@ -11,9 +12,9 @@ import urllib.request
 from pathlib import Path
 
 from features import why_lacking
-from rig import SERVER, WORK, check, eventually, finish, matches, same, tool, write
+from rig import ROOT, SERVER, WORK, check, eventually, finish, matches, same, tool, write
 
-PORT = int(sys.argv[4])
+PORT = int(subprocess.check_output(["bash", "-c", '. "$0" && find_free_ports 3', f"{ROOT}/deploy/free-ports.sh"]))
 TEMPORARY = Path(WORK, "a folder")
 TEMPORARY.mkdir()
 os.environ.update(TMPDIR=str(TEMPORARY), no_proxy="*")

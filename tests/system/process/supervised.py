@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """A node as the child of another program: of a service manager (NOTIFY_SOCKET), and of a test suite (--port 0 ...). Reports TAP."""
 import contextlib
 import ctypes
@@ -6,15 +6,15 @@ import os
 import pathlib
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import traceback
 
 from features import why_lacking
+from rig import RELEASE_BUILD, SERVER, check, finish, skip
 
-SKIFF, PROBE = sys.argv[1:3]
+PROBE = f"{RELEASE_BUILD}/probe"
 FOR_TESTS = ["--port", "0", "--print-bootstrap", "--exit-with-parent"]
 PATIENCE_S = 60
 
@@ -43,7 +43,7 @@ class Place(contextlib.ExitStack):
 
     def start(self, *options, through=(), **variables):
         with open(self.path / "log", "a") as log:
-            node = subprocess.Popen([*through, SKIFF, "server", *options], stdout=subprocess.PIPE, stderr=log, text=True,
+            node = subprocess.Popen([*through, SERVER, "server", *options], stdout=subprocess.PIPE, stderr=log, text=True,
                                     env={**os.environ, "TMPDIR": str(self.path), **variables})
         self.enter_context(node)
         self.callback(node.kill)
@@ -233,12 +233,13 @@ def test_wrong_uses_of_port_are_refused(place):
 
 
 for test in [function for name, function in globals().items() if name.startswith("test_")]:
-    title = "supervised: " + test.__name__[len("test_"):].replace("_", " ")
+    title = test.__name__[len("test_"):].replace("_", " ")
     with Place() as its_place:
         try:
             test(its_place)
-            print(f"ok - {title}")
+            check(title, True)
         except Skipped as reason:
-            print(f"ok - {title} # SKIP {reason}")
+            skip(title, reason)
         except Exception:
-            print(f"not ok - {title}\n{traceback.format_exc()}{its_place.log()}")
+            check(title, False, traceback.format_exc() + its_place.log())
+finish()

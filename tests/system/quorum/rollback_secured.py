@@ -1,4 +1,8 @@
-"""See rollback_secured.sh. All listeners need TLS and a login. The controller returns from an old copy, and the broker has the proof."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Nodes that have halted after a rollback still take logins over TLS, so that doctor can name the command.
+
+All listeners need TLS and a login. The controller returns from an old copy, and the broker has the proof.
+"""
 
 import os
 import shutil

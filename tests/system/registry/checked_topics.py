@@ -1,4 +1,5 @@
-"""See checked_topics.sh. Shows REG-CHECK."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Topics with schema.check on three nodes, of which one serves the registry, with kcat as the producer. Shows REG-CHECK."""
 
 import subprocess
 

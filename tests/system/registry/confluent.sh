@@ -2,8 +2,8 @@
 # The REST tests of Confluent's registry, through its Java client, each on a new node. confluent/differences.txt has those that must fail.
 # SCHEMA_REGISTRY names a checkout (tests/compat/schemas/checkout.sh); ONLY is an expression that chooses tests.
 folder=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# shellcheck source=tests/support/rig.sh
-. "$folder/../../support/rig.sh"
+# shellcheck source=tests/support/lib.sh
+. "$folder/../../support/lib.sh"
 # shellcheck source=tests/compat/schemas/checkout.sh
 . "$folder/../../compat/schemas/checkout.sh" registry-tests
 
@@ -23,4 +23,4 @@ RestServerErrorException RestException 500
 LIST
 generate_avro_classes "$SCHEMA_REGISTRY"/core/src/test/avro/{subrecord.avsc,record.avsc} || exit 1
 compile_with_checkout "$folder"/confluent/*.java "$stand_ins"/*.java || exit 1
-CLASSPATH=$checkout_classes SKIFF_SERVER=${SKIFF_SERVER:-$folder/../../../build/release/skiff} run_python_test "$@"
+CLASSPATH=$checkout_classes TEST_WORK=$work python3 "$folder/confluent.py"

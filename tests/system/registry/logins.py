@@ -1,4 +1,5 @@
-"""See logins.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""TLS, logins and ACLs at the registry's port."""
 import base64
 import contextlib
 import json

@@ -1,4 +1,5 @@
-"""See one_node.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The registry's HTTP, its limits and settings, and a _schemas that another registry has written."""
 import json
 import os
 import re

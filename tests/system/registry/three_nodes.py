@@ -1,4 +1,5 @@
-"""See three_nodes.sh. Shows REG-ID, REG-KEEP and REG-FRESH."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Three nodes register schemas at once, while the leader of _schemas is killed or stands still. Shows REG-ID, REG-KEEP and REG-FRESH."""
 import itertools
 import re
 import signal

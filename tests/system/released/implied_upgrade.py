@@ -5,7 +5,7 @@ import sys
 from legacy_nodes import OPEN_ACLS, PLAIN, TLS, Cluster
 from rig import SERVER, check, eventually, finish, same
 
-RELEASED = sys.argv[4]
+RELEASED = sys.argv[1]
 
 
 def replace(cluster: Cluster, places: list[int], server: str) -> bool:

@@ -9,7 +9,7 @@ import wire_cases
 from clusters import Cluster, Transaction, batch
 from rig import check, eventually, finish, matches, same
 
-OLD, NEW = sys.argv[4], rig.SERVER
+OLD, NEW = sys.argv[1], rig.SERVER
 SETTINGS = {**rig.AUTHORIZER, "super.users": "User:ANONYMOUS", "log.retention.check.interval.ms": 100}
 TOPICS = ("orders", "remade", "single")
 TOOLS = {OLD: OLD, NEW: rig.TOOL}
@@ -220,6 +220,6 @@ CASES = {
     "old-source-at-9": lambda what: check_level_9(what, NEW, OLD),
     "old-tools-at-9": lambda what: check_level_9(what, OLD, NEW),
 }
-for case in sys.argv[5:] or CASES:
+for case in sys.argv[2:] or CASES:
     CASES[case](case)
 finish()

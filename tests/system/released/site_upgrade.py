@@ -12,7 +12,7 @@ from rig import Node, check, finish, jaas, matches, properties, same, tool
 from secured import SecuredCluster
 from verifier import CLIENT_SETTINGS, PATIENCE_S, Verifier, patiently
 
-OLD, NEW, ENDPOINT = sys.argv[4], rig.SERVER, sys.argv[5]
+OLD, NEW, ENDPOINT = sys.argv[1], rig.SERVER, sys.argv[2]
 TODAYS_TOOL = rig.TOOL
 VERSIONS = {program: subprocess.check_output([program, "--version"], text=True).split()[1] for program in (OLD, NEW)}
 SETTINGS = {

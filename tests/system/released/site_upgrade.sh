@@ -2,8 +2,8 @@
 # docs/operate/upgrade.md, as a site follows it. Three nodes of f6ffa4a2 have TLS, SASL and ACLs, tiered storage on S3, a link from another
 # cluster, and deleted topics that are kept. Under `skiff verify` they go to today's program one by one, back, and forward again, and then
 # the feature levels are raised. Each feature must work after each node.
-# shellcheck source=tests/support/rig.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+# shellcheck source=tests/support/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 # shellcheck source=tests/system/released/lib.sh
 . "$root/tests/system/released/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "the other version is Skiff's"
@@ -13,4 +13,5 @@ export AWS_EC2_METADATA_DISABLED=true
 "$root/tests/system/store/faulty_s3.py" "$work/objects" --key key:secret >"$work/endpoint" &
 background+=($!)
 must "an S3 server runs" await 120 test -s "$work/endpoint"
-SKIFF_BUILD=${SKIFF_BUILD:-release} PYTHONPATH=$PYTHONPATH:$root/tests/system/console run_python_test "$released" "$(<"$work/endpoint")"
+PYTHONPATH=$PYTHONPATH:$root/tests/system/console TEST_WORK=$work \
+  python3 "$root/tests/system/released/site_upgrade.py" "$released" "$(<"$work/endpoint")"

@@ -8,8 +8,8 @@ import rig
 from clusters import Cluster, batch
 from rig import check, finish, matches, same
 
-SERVERS = {"old": sys.argv[4], "new": rig.SERVER}
-TOOLS = {"old": sys.argv[4], "new": rig.TOOL}
+SERVERS = {"old": sys.argv[1], "new": rig.SERVER}
+TOOLS = {"old": sys.argv[1], "new": rig.TOOL}
 
 
 def private_requests(cluster):

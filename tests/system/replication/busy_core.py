@@ -1,4 +1,8 @@
-"""See busy_core.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Three nodes take records on one core, beside ten busy processes. No leadership moves.
+
+  tests/system/replication/busy_core.py [SECONDS]
+"""
 import os
 import re
 import subprocess
@@ -8,7 +12,7 @@ import time
 from rig import check, finish, same
 from unhealthy import IDS, Cluster
 
-SECONDS = int(sys.argv[4])
+SECONDS = int(sys.argv[1]) if sys.argv[1:] else 600
 
 
 def changes() -> list[object]:

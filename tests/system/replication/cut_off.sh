@@ -63,7 +63,7 @@ check "so do clients" await 30 takes_records ""
 neighbour delete
 must "mended, it leads again" await 60 all_lead
 
-# The kernel of a stopped process goes on accepting connections, so that is a case for demotion.sh.
+# The kernel of a stopped process goes on accepting connections, so that is a case for demotion.py.
 $demotes || exit "$failures"
 verdicts() { cat "$work"/[012]/log | grep -cE 'broker [0-9]+ is (cut off|fenced)'; }
 before=$(verdicts)

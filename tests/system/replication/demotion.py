@@ -1,4 +1,8 @@
-"""See demotion.sh. Sessions outlast the test, so only a demotion can move anything."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Each kind of unhealthy node is demoted, is not fenced, and leads again later. It is the active controller, or with --broker another node.
+
+Sessions outlast the test, so only a demotion can move anything.
+"""
 import sys
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor

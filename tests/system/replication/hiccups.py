@@ -1,4 +1,9 @@
-"""See hiccups.sh. Each case has a cluster of its own, and yields its checks as name, expected value and actual value."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Processes and disks hang for a while, and come back. That costs no record and no replica, and needs no operator.
+The arguments name cases of hiccups.py; without any, all run.
+
+Each case has a cluster of its own, and yields its checks as name, expected value and actual value.
+"""
 
 import contextlib
 import subprocess
@@ -8,10 +13,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from rig import Node, eventually, finish, same, write
+from rig import Node, eventually, finish, require_programs, same, write
 from unhealthy import IDS, Cluster, launch
 from wire_cases import batch
 
+require_programs("kcat")
 SMALL = {"log.journal.bytes": 1048576}
 # On a busy machine a hiccup could outlast the session, and then Kafka loses records, too.
 PATIENT = {**SMALL, "broker.session.timeout.ms": 600000, "replica.lag.time.max.ms": 600000, "log.flush.stall.ms": 600000}
@@ -189,7 +195,7 @@ CASES = {
     "slow-disk": partial(slow_leader, files=""),
     **{f"acks-one-{fault}": partial(acks_one, fault=fault) for fault in ("stop", "flush", "proxy")},
 }
-names = sys.argv[4:] or list(CASES)
+names = sys.argv[1:] or list(CASES)
 with ThreadPoolExecutor(4) as pool:
     for case, checks in zip(names, pool.map(lambda name: list(CASES[name](name)), names), strict=True):
         for title, expected, actual in checks:

@@ -1,4 +1,5 @@
-"""See slow_stop.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A broker whose metadata lags behind the controller's stops only when it has applied the moves of its leaderships."""
 
 from rig import finish, matches, tool, write
 from unhealthy import Cluster

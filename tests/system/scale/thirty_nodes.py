@@ -1,15 +1,24 @@
-"""See thirty_nodes.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+# alone
+"""Thirty nodes in five racks hold 3,000 partitions with three replicas. load.py writes and reads each of them all the time, and
+`skiff verify` adds a group and transactions. Nodes are killed, a rack is drained, and each node is restarted.
+"""
 
+import atexit
 import json
+import os
 import re
+import resource
+import shutil
 import subprocess
-import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+import rig
 from load import Load
 from rig import TOOL, Node, check, finish, matches, properties, same, tool
 from verifier import CLIENT_SETTINGS, PATIENCE_S, Verifier, patiently
@@ -204,11 +213,24 @@ def check_end_state() -> None:
     none_of("the three logs of each partition have the same bytes", differing_logs)
 
 
+def data_folder():
+    """One disk is slow at the flushes of thirty nodes, and a killed process loses nothing of the page cache anyway. So the data is in
+    memory if there is room."""
+    if not os.path.isdir("/dev/shm") or shutil.disk_usage("/dev/shm").free < 1900 << 20:
+        return os.path.abspath("data")
+    folder = tempfile.mkdtemp(dir="/dev/shm")
+    atexit.register(lambda: shutil.rmtree(folder) if rig.has_passed else shutil.move(folder, "data"))
+    return folder
+
+
+# Each client of the verifier connects to each node.
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+DATA = data_folder()
 began = time.monotonic()
 nodes = [Node(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {**SETTINGS, "broker.rack": f"rack-{rack_of(i)}"}, node_id=i) for i in range(NODES)]
 for each_node in nodes:
     each_node.settings["controller.quorum.voters"] = ",".join(f"{i}@{nodes[i].address('CONTROLLER')}" for i in range(VOTERS))
-    each_node.settings["log.dirs"] = f"{sys.argv[4]}/{each_node.name}"
+    each_node.settings["log.dirs"] = f"{DATA}/{each_node.name}"
 for each_node in nodes[VOTERS:]:
     each_node.settings.update({"process.roles": "broker", "listeners": "PLAINTEXT://" + each_node.address("PLAINTEXT")})
 bootstrap = ",".join(node.address("PLAINTEXT") for node in nodes[:RACKS])

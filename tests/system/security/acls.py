@@ -1,4 +1,5 @@
-"""See acls.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""ACLs as an operator uses them, and the audit log."""
 import json
 import os
 import re

@@ -1,8 +1,14 @@
-"""See clients.sh. A client's program finds all it needs in its environment, and prints the value that it has read."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Clients of the matrix (tests/compat/clients) log in with each mechanism, with and without TLS, and with a certificate. Each writes a
+record and reads it in a group, as a user who has only the ACLs for that; on Skiff, and on Apache Kafka with the same settings.
+The results are the rows CLIENT-logins of the matrix.
+
+A client's program finds all it needs in its environment, and prints the value that it has read.
+"""
 import os
 import subprocess
-import sys
 
+from apache_kafka import KAFKA_NODE, can_use
 from issuer import SigningKey, bearer_settings, key_set
 from rig import AUTHORIZER, SERVER, Node, certificate, check, finish, jaas, properties, tool, write
 from wire_peer import ROOT
@@ -64,7 +70,8 @@ def log_in(node, client, protocol, mechanism):
     return f"{'ok' if is_good else 'not ok'} - {case}\n"
 
 
-KAFKA, *CLIENTS = sys.argv[4:]
+KAFKA = can_use("kafka") and KAFKA_NODE
+CLIENTS = list(filter(can_use, ["java-4", "confluent-kafka", "kafka-python", "kafkajs", "franz-go"]))
 RESULTS = os.environ.get("COMPAT_RESULTS", f"{BUILT}/results")
 os.makedirs(RESULTS, exist_ok=True)
 for each in CLIENTS:

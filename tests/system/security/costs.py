@@ -1,8 +1,17 @@
-"""See costs.sh. The APIs are those that the node announces, so a new one is in the test by itself."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/registry python3 -B
+"""No request ends a node, takes it beyond its memory, or holds its loop: every list of every API, and every HTTP route, on a node with much
+state.
+  costs.py [--all] [API...] [Batches] [Routes | /PATH...]    --all: every version whose lists differ, both listeners, and more sizes
+"Batches" stands for compressed batches and checked topics. The node runs in a control group where one can be made.
+
+The APIs are those that the node announces, so a new one is in the test by itself.
+"""
+import atexit
 import os
 import pathlib
 import re
 import resource
+import subprocess
 import sys
 import threading
 import time
@@ -13,7 +22,7 @@ import kmsg
 from caller import Closed, logged_in, to_base64
 from core_speed import CoreSpeed
 from large_requests import LONG, NAME, PARTITIONS, Requests
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, read, same
+from rig import AUTHORIZER, ROOT, Node, check, eventually, finish, jaas, matches, read, same
 from visitor import RegistryNode
 from wire_peer import APIS, SCHEMA, TOOL_APIS, error_codes, header
 
@@ -89,9 +98,8 @@ class Bench:
             **(costly_routes.settings() if kind is Node else {}),
         }).start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M")
         self.pid = self.node.process.pid
-        if group := os.environ.get("COSTS_GROUP"):
-            with open(f"{group}/cgroup.procs", "w", encoding="ascii") as file:
-                file.write(str(self.pid))
+        if LIMIT_FILE:
+            LIMIT_FILE.with_name("cgroup.procs").write_text(str(self.pid))
         resource.prlimit(self.pid, resource.RLIMIT_DATA, (4 * MEMORY_MB << 20,) * 2)  # for the sake of the machine
         self.pinger = self.connect("admin")
         self.world = None
@@ -259,14 +267,25 @@ def announced_apis(caller):
         yield api, TOOL_APIS[api][1], TOOL_APIS[api][1]
 
 
+def make_control_group():
+    """The file with its memory limit, or None. The group is removed after the nodes have ended."""
+    script = f'. "$0" && make_group {MEMORY_MB << 20} && echo "$group/$limit_file"'
+    path = subprocess.run(["bash", "-c", script, f"{ROOT}/tests/support/cgroup.sh"], stdout=subprocess.PIPE, text=True).stdout.strip()
+    if not path:
+        print("# no control group can be made, so only the node's resident memory is checked")
+        return None
+    atexit.register(eventually, lambda: pathlib.Path(path).parent.rmdir() is None, 10)
+    return pathlib.Path(path)
+
+
 def main():
-    chosen = [word for word in sys.argv[4:] if not word.startswith("-")]
+    chosen = [word for word in sys.argv[1:] if not word.startswith("-")]
     if "Batches" in chosen or not chosen:
         try_batches(Bench("batches", RegistryNode))
     if chosen == ["Batches"]:
         finish()
-    if limit_file := os.environ.get("COSTS_LIMIT_FILE"):
-        try_full_node(pathlib.Path(limit_file))
+    if LIMIT_FILE:
+        try_full_node(LIMIT_FILE)
     bench = Bench()
     bench.world = build_world(bench.connect("admin"))
     served = [(listener, *row) for listener in (("SASL", "CONTROLLER") if IS_FULL else ("SASL",))
@@ -281,4 +300,5 @@ def main():
     finish()
 
 
+LIMIT_FILE = make_control_group()
 main()

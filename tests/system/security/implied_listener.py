@@ -1,4 +1,6 @@
-"""See implied_listener.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The controller listener of a config that names none has the security of the listener for brokers, and its cluster survives a full stop.
+"""
 
 import subprocess
 

@@ -1,4 +1,8 @@
-"""See issuers.sh. Each listener of one node asks for the keys at the path of its name."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""OAUTHBEARER with issuers that behave as real ones do: firewalls, redirects, unusual claims.
+
+Each listener of one node asks for the keys at the path of its name.
+"""
 
 import http.server
 import ssl

@@ -1,13 +1,17 @@
-"""See jks.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""JKS and PKCS12 files from Java. With --kafka the same config also runs on Apache Kafka, and lets the same clients in."""
 
 import os
 import subprocess
 import sys
 from pathlib import Path
 
+from apache_kafka import require_kafka
 from caller import Caller, tls_context
-from rig import SERVER, Node, certificate, check, eventually, finish, matches, openssl, properties, same, tool, write
+from rig import SERVER, Node, certificate, check, eventually, finish, matches, openssl, properties, require_programs, same, tool, write
 
+require_programs("keytool")
+KAFKA = require_kafka() if "--kafka" in sys.argv else None
 STORE_PASSWORD, KEY_PASSWORD = "store-secret", "kéy-€-𝄞-secret"
 SETTINGS = {
     "ssl.keystore.location": os.path.abspath("node.jks"),
@@ -131,8 +135,8 @@ for holder, authority in ("alice", "ca"), ("partner", "public"), ("stranger", "p
 keytool("-importcert", "-file", "ca.crt", "-keystore", "ca.jks", "-storetype", "JKS", "-storepass", STORE_PASSWORD)
 for holder, authority, store in ("node", "ca", "node.jks"), ("renewed", "ca", "renewed.jks"), ("partner", "public", "trusted.jks"):
     import_key(holder, authority, write(store, Path("ca.jks").read_bytes()))
-for program in sys.argv[4:]:
-    kafka = Node("kafka", {"SSL": "SSL"}, SETTINGS, server=program).start()
+if KAFKA:
+    kafka = Node("kafka", {"SSL": "SSL"}, SETTINGS, server=KAFKA).start()
     check_clients(kafka)
     kafka.stop()
 skiff = Node("skiff", {"SSL": "SSL"}, SETTINGS, server=SERVER).start()

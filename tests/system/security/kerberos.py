@@ -1,19 +1,47 @@
-"""See kerberos.sh. Alice may use the topic, Bob may not, and no rule makes a name of Nobody."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Kerberos against MIT's KDC, for clients, tools and nodes. With --kafka the same config also runs on Apache Kafka, and Java and franz-go
+log in.
+
+Alice may use the topic, Bob may not, and no rule makes a name of Nobody.
+"""
 
 import glob
 import os
+import shutil
 import struct
 import subprocess
 import sys
 
+from apache_kafka import KAFKA_TOOL, require_kafka, with_kafka_env
 from caller import Caller, Closed
 from costly_routes import exchange, log_in
 from gssapi_client import MUTUAL, Initiator
 from kdc import Kdc
 from linked_copy import check_link_login
-from rig import AUTHORIZER, SERVER, Node, check, eventually, finish, jaas, matches, properties, read, reserve_port, same, tool, write
+from rig import (
+    AUTHORIZER,
+    ROOT,
+    SERVER,
+    Node,
+    check,
+    eventually,
+    finish,
+    jaas,
+    matches,
+    properties,
+    read,
+    require_features,
+    require_programs,
+    reserve_port,
+    same,
+    skip,
+    tool,
+    write,
+)
 
-COMPAT = sys.argv[4] if sys.argv[4:] else None
+require_programs("kcat")
+require_features("localhost")
+KAFKA = require_kafka() if "--kafka" in sys.argv else None
 MODULE = "com.sun.security.auth.module.Krb5LoginModule required"
 USERS = {"Alice": True, "Bob": False, "Nobody": False}
 NO_LAYER = b"\1\0\0\0"
@@ -91,7 +119,7 @@ def with_tools(node, user):
 
 def with_java(node, user):
     return succeeds(
-        f"{COMPAT}/kafka-tool.sh", "kafka-topics", *at(node, login(user)), "--describe", "--topic", "orders", JAVA_TOOL_OPTIONS=JAVA_OPTIONS
+        KAFKA_TOOL, "kafka-topics", *at(node, login(user)), "--describe", "--topic", "orders", JAVA_TOOL_OPTIONS=JAVA_OPTIONS
     )
 
 
@@ -151,7 +179,7 @@ def check_logins(node):
     matches(f"{node.name}: a super user creates a topic", "Created", tool("topics", *admin, "--create", "--topic", "orders")[1])
     tool("acls", *admin, "--add", "--allow-principal", "User:alice", "--operation", "All", "--topic", "orders", "--group", "*")
     eventually(lambda: with_tools(node, "Alice"))
-    for client in [with_tools, with_kcat] + [with_java] * bool(COMPAT) + [with_franz_go] * os.path.exists("franz-go"):
+    for client in [with_tools, with_kcat] + [with_java] * bool(KAFKA) + [with_franz_go] * os.path.exists("franz-go"):
         same(f"{node.name}: who gets in {client.__name__}", USERS, {user: client(node, user) for user in USERS})
     kdc.log_in("Bob")
     same(
@@ -275,13 +303,27 @@ def check_table():
     node.stop()
 
 
+def prepare_other_clients():
+    here = os.path.dirname(__file__)
+    names = with_kafka_env('kafka_java "$@"', f"{here}/KerberosNames.java", f"{ROOT}/tests/unit/proto/auth/kerberos_rules.txt")
+    done = subprocess.run(names, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    check("Kafka makes the same names", done.returncode == 0, done.stdout)
+    go = ["go", "-C", f"{here}/kerberos-go"]
+    if shutil.which("go") and subprocess.run([*go, "mod", "download"], stderr=subprocess.DEVNULL).returncode == 0:
+        subprocess.run([*go, "build", "-o", os.path.abspath("franz-go"), "."], check=True)
+    else:
+        skip("franz-go", "go is not installed, or cannot fetch the modules")
+
+
+if KAFKA:
+    prepare_other_clients()
 kdc = Kdc()
 JAVA_OPTIONS = f"-Djava.security.krb5.conf={kdc.profile}"
 for each in (*USERS, "kafka/localhost"):
     kdc.add(each)
 kdc.add("brief/localhost", "-maxlife", "4 seconds")
-if COMPAT:
-    kafka = new_node("kafka", server=f"{COMPAT}/kafka-node.sh").start(KAFKA_NODE_OPTS=JAVA_OPTIONS)
+if KAFKA:
+    kafka = new_node("kafka", server=KAFKA).start(KAFKA_NODE_OPTS=JAVA_OPTIONS)
     check_logins(kafka)
     kafka.stop()
 skiff = new_node("skiff", server=SERVER).start()

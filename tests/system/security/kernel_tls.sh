@@ -2,10 +2,10 @@
 # TLS that the kernel encrypts. Where the running kernel cannot, the test runs on Debian's own in QEMU, which emulates a machine without a
 # network and shows it this file system read-only.
 # alone: in the emulated machine the tools reach their time limits if other tests take its core
-. "$(dirname "${BASH_SOURCE[0]}")/../../support/rig.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 if [[ -e /proc/net/tls_stat ]]; then
-  scenario=tls run_python_test kernel
-  exit "$failures"
+  TEST_WORK=$work python3 "$root/tests/system/security/tls.py" kernel
+  exit
 fi
 [[ $(uname -m) == x86_64 ]] || skip_all "this kernel has no TLS (modprobe tls)"
 for tool in qemu-system-x86_64 cpio apt-get; do command -v "$tool" >/dev/null || skip_all "this kernel has no TLS, and $tool is not installed"; done
@@ -32,8 +32,8 @@ ln -s /bin/busybox /sbin/modprobe && depmod && modprobe -a virtio_pci 9pnet_virt
 mount -t 9p -o trans=virtio,ro,cache=loose,msize=512000 host /host
 mount -t proc proc /host/proc && mount -t devtmpfs dev /host/dev && mount -t tmpfs work /host$work
 ip link set lo up
-chroot /host /usr/bin/env PATH='$PATH' PYTHONPATH=$PYTHONPATH $(python3 -c 'import sys; print(sys.executable)') -B \
-  $root/tests/system/security/tls.py $work $skiff $tools/skiff kernel
+chroot /host /usr/bin/env PATH='$PATH' PYTHONPATH=$PYTHONPATH TEST_WORK=$work SKIFF_SERVER=$skiff \
+  $(python3 -c 'import sys; print(sys.executable)') -B $root/tests/system/security/tls.py kernel
 echo "# status \$?"
 poweroff -f
 END

@@ -1,4 +1,7 @@
-"""See keycloak.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/console python3 -B
+"""OAUTHBEARER, and the console's OpenID Connect in Chromium, with a real Keycloak from Maven. It runs in a network of its own, and with an
+empty /run, where it would look for D-Bus.
+"""
 
 import atexit
 import base64
@@ -6,12 +9,29 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import urllib.parse
 import urllib.request
 
 from caller import Caller
 from console_tab import ConsoleTab
-from rig import AUTHORIZER, Node, check, eventually, finish, read, reserve_port, same, write
+from rig import AUTHORIZER, ROOT, Node, check, eventually, finish, read, require_programs, reserve_port, same, skip_all, write
+
+VERSION = "26.7.3"
+ARCHIVE = f"{ROOT}/build/keycloak/keycloak-quarkus-dist-{VERSION}.tar.gz"
+APART = ["unshare", "--map-root-user", "--net", "--mount", "sh", "-c", 'ip link set lo up && mount -t tmpfs none /run && exec "$@"', "sh"]
+
+if sys.argv[1:] != ["--inside"]:
+    require_programs("java", "mvn")
+    if (trial := subprocess.run([*APART, "true"], capture_output=True, text=True)).returncode:
+        skip_all(f"no namespaces can be made here: {trial.stderr.strip()}")
+    copy = [f"-Dartifact=org.keycloak:keycloak-quarkus-dist:{VERSION}:tar.gz", f"-DoutputDirectory={os.path.dirname(ARCHIVE)}"]
+    if not os.path.exists(ARCHIVE) and subprocess.call(["mvn", "-q", "-B", "dependency:copy", *copy]):
+        skip_all(f"Maven could not fetch Keycloak {VERSION}")
+    os.chdir(ROOT)
+    os.execvp(APART[0], [*APART, sys.executable, sys.argv[0], "--inside"])
+os.mkdir("keycloak")
+subprocess.run(["tar", "-xzf", ARCHIVE, "-C", "keycloak", "--strip-components", "1", "--no-same-owner"], check=True)
 
 PORT = reserve_port()
 BASE = f"http://127.0.0.1:{PORT}"

@@ -1,4 +1,5 @@
-"""See passwords.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Config providers, JAAS files, and what must not reach logs, files of others and terminals."""
 import glob
 import os
 import re

@@ -1,4 +1,5 @@
-"""See pools.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""One user fills what all share (common/budgets.def). The others are still served, and the log and a metric name the limit."""
 import base64
 import itertools
 import os

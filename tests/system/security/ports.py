@@ -1,4 +1,5 @@
-"""See ports.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""No config lets strangers in without a word: certificates, settings that cannot be obeyed, HTTP, the image."""
 import json
 import os
 import re

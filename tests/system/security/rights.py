@@ -1,11 +1,16 @@
-"""See rights.sh. The list of APIs is handlers.def, and each request is made from its schema. With a fourth argument, the program of
-another server, that one is asked the same."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Every served API at every version, asked without the right.
+
+The list of APIs is handlers.def, and each request is made from its schema.
+With --kafka, the same questions go to Apache Kafka, and the answers must be the same.
+"""
 import os
 import re
 import sys
 import uuid
 
 import wire_cases
+from apache_kafka import require_kafka
 from caller import Closed, logged_in
 from rig import AUTHORIZER, Node, check, eventually, finish, jaas, same
 from wire_peer import APIS, ROOT, SCHEMA, error_codes
@@ -192,8 +197,9 @@ def compare(ours, theirs, user, api, versions):
     check(f"{api} answers {user} as Kafka does", not wrong, "\n".join(wrong[:1] + wrong[1:][-1:]))
 
 
+KAFKA = require_kafka() if "--kafka" in sys.argv else None
 skiff = Cluster("skiff")
-kafka = Cluster("kafka", server=sys.argv[4]) if len(sys.argv) > 4 else None
+kafka = Cluster("kafka", server=KAFKA) if KAFKA else None
 before = skiff.state()
 for name, its_versions, its_operation, its_resource in served_apis():
     # The viewer may describe everything, and do nothing else.

@@ -1,4 +1,5 @@
-"""See sasl.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Every SASL mechanism on a real node, with the attacks of Kafka's CVEs."""
 import collections
 import contextlib
 import hmac

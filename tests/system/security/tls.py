@@ -1,4 +1,5 @@
-"""See tls.sh and kernel_tls.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""TLS on a real node: stores, versions, certificates of clients, reloading, floods, HTTPS."""
 import contextlib
 import http.client
 import json
@@ -497,10 +498,10 @@ main = Node("main", {"MUTUAL": "SSL", "SSL": "SSL", "ASKING": "SSL", "CONTROLLER
     "admin.http.listener": "127.0.0.1:0", "admin.http.tls": "true", "admin.http.command.config": os.path.abspath("client.properties")}).start()
 for part in (handshakes, expiry, optional_certificates, key_updates, key_update_with_answer, renegotiations, records, cut_requests, tools, https, reloading):
     part(main)
-if sys.argv[4:] == ["kernel"]:
+if sys.argv[1:] == ["kernel"]:
     in_kernel(main)
 stop_with_close_notify(main)
-if not sys.argv[4:]:
+if not sys.argv[1:]:
     stores()
     stores_between_nodes()
     trust_as_in_java()

@@ -1,4 +1,5 @@
-"""See tool_apis.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The private APIs of Skiff's tools and their released forms: who may ask, before a login, and with malformed bodies."""
 
 import kmsg
 import wire_cases

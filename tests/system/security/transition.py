@@ -1,4 +1,5 @@
-"""See transition.sh. The steps are those of docs/operate/security.md."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Three nodes go from plaintext to TLS, SASL and ACLs, one at a time and under load. The steps are those of docs/operate/security.md."""
 import os
 import subprocess
 

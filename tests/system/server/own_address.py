@@ -1,4 +1,8 @@
-"""See own_address.sh. Requests go straight to the port on which the node listens."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""A node with eight shards that cannot reach its advertised address, as in a container: nothing listens there.
+
+Requests go straight to the port on which the node listens.
+"""
 import subprocess
 import sys
 from pathlib import Path

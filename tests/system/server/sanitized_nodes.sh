@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# Three nodes with the address and undefined-behaviour sanitizers, leak detection on: topics are created and metrics asked for without a
+# Three nodes, for a run with SKIFF_BUILD=asan, which detects leaks: topics are created and metrics asked for without a
 # pause while each node in turn is told to end, so that commits, requests and messages are under way when it does. None of them may be left behind.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff has a build with sanitizers"
-skiff=$root/build/asan/skiff
-[[ -x $skiff ]] || skip_all "build/asan/skiff is not built (make MODE=asan)"
 export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1
 
 create_topics() { # until it is ended

@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
-# Nodes with several shards (docs/operate/production.md), built with sanitizers; SHARDS_BUILD=tsan takes the thread sanitizer. While transactions run,
+# Nodes with several shards (docs/operate/production.md). While transactions run,
 # a cluster gets shards node by node, loses each node, and gives the shards up again. In the end everything is counted.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 [[ -z ${SKIFF_SERVER:-} ]] || skip_all "only Skiff has shards"
 command -v kcat >/dev/null || skip_all "kcat is missing"
-skiff=$root/build/${SHARDS_BUILD:-asan}/skiff
-[[ -x $skiff ]] || skip_all "$skiff is not built"
 export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1
 . "$root/tests/system/transactions/bank.sh"
 

@@ -24,7 +24,7 @@ def parse_options() -> argparse.Namespace:
     for name in ("--released", "--tsan", "--subnet"):
         parser.add_argument(name, help=argparse.SUPPRESS)
     parser.add_argument("--namespaces", nargs=3, help=argparse.SUPPRESS)
-    options = parser.parse_args(sys.argv[4:])
+    options = parser.parse_args(sys.argv[1:])
     if not (4 <= options.minutes <= 1440 and 5 <= options.interval <= 120):
         parser.error(f"--minutes {options.minutes} --interval {options.interval}: give 4 to 1440 minutes and 5 to 120 seconds")
     options.rounds = options.minutes * 60 // options.interval

@@ -28,7 +28,7 @@ for i in 0 1 2; do
   reason=$(mount -o loop,X-mount.mkdir "$volume.img" "$volume" 2>&1) || cannot_run "no loop device: $reason"
 done
 # The environment is empty so that no node inherits a proxy or Amazon's credentials.
-env -i PATH="$PATH" HOME="$out" PYTHONPATH="$PYTHONPATH" AWS_EC2_METADATA_DISABLED=true \
-  python3 -B -u "$root/tests/system/soak/soak.py" "$out" "$skiff" "$skiff" --released "$released" --tsan "$root/build/tsan/skiff" \
+env -i PATH="$PATH" HOME="$out" PYTHONPATH="$PYTHONPATH" AWS_EC2_METADATA_DISABLED=true TEST_WORK="$out" SKIFF_SERVER="$skiff" \
+  python3 -B -u "$root/tests/system/soak/soak.py" --released "$released" --tsan "$root/build/tsan/skiff" \
   --subnet "$subnet" --namespaces "${holders[@]}" "$@" || exit 1
 rm -rf "$out/store" "$out"/*.img

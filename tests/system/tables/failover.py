@@ -1,4 +1,5 @@
-"""See failover.sh."""
+#!/usr/bin/env tests/system/tables/python.sh
+"""Tables of three nodes, of which the writer's is killed while the warehouse is away."""
 
 from lake import APPEND, Cluster, warehouse_away, workers_of
 from rig import check, eventually, finish, same

@@ -1,4 +1,5 @@
-"""See life.sh."""
+#!/usr/bin/env tests/system/tables/python.sh
+"""Tables of one node, read by pyiceberg: what they hold, kills, outages, gaps, and the operator's mistakes."""
 
 import contextlib
 import json
@@ -412,7 +413,7 @@ CASES = (
     the_worker_ends_with_its_node,
 )
 for case in CASES:
-    if case.__name__ in sys.argv[4:] or not sys.argv[4:]:
+    if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
         case()
 cluster.stop()
 finish()

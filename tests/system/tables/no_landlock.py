@@ -1,4 +1,5 @@
-"""See no_landlock.sh."""
+#!/usr/bin/env tests/system/tables/python.sh
+"""A node on a kernel without Landlock says that the writer of tables and the console's workers are less confined."""
 
 import ctypes
 import errno

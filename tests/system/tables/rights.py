@@ -1,4 +1,5 @@
-"""See rights.sh."""
+#!/usr/bin/env tests/system/tables/python.sh
+"""The login of the writer and the rights in the catalog, on a secured node. Only a release build confines its workers."""
 
 import base64
 import json

@@ -1,4 +1,7 @@
-"""See unclean.sh."""
+#!/usr/bin/env tests/system/tables/python.sh
+"""A table that is resumed after two unclean elections, of which the second brings back a record at an offset that the table has passed.
+Also tables whose logs have the same end after such an election as before it.
+"""
 
 from lake import APPEND, LAKE, Cluster
 from rig import eventually, finish, matches, same

@@ -1,4 +1,5 @@
-"""See rewound_pipeline.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""`skiff verify` goes on checking transactions after the committed offset of its pipeline has gone back."""
 
 import signal
 import sys

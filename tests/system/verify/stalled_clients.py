@@ -1,4 +1,5 @@
-"""See stalled_clients.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""`skiff verify` replaces consumers that get no more records from a healthy cluster."""
 
 import struct
 import sys
