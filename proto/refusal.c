@@ -133,23 +133,23 @@ static bool is_answered_by(const struct schema_op *asked, const struct schema_op
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */
 
-struct refusal {
+struct refusal_fill {
     struct arena *arena;
     int16_t error;
     struct slice message;
     bool is_too_much;
 };
 
-static void fill_lists(struct refusal *refusal, struct const_part request, struct part response);
+static void fill_lists(struct refusal_fill *refusal, struct const_part request, struct part response);
 
 /* Allocates a list of the response. NULL: the arena has no room for it. */
-static void *new_refusal_list(struct refusal *refusal, enum kmsg_struct of, size_t element_size, size_t count)
+static void *new_refusal_list(struct refusal_fill *refusal, enum kmsg_struct of, size_t element_size, size_t count)
 {
     refusal->is_too_much |= count > arena_room(refusal->arena) / (element_size + ARENA_SLACK);
     return refusal->is_too_much ? NULL : codec_new(refusal->arena, of, count);
 }
 
-static void fill_error(const struct refusal *refusal, struct part to)
+static void fill_error(const struct refusal_fill *refusal, struct part to)
 {
     size_t count = 0;
     const struct schema_op *ops = ops_of(to.layout, &count);
@@ -161,7 +161,7 @@ static void fill_error(const struct refusal *refusal, struct part to)
     }
 }
 
-static void fill_element(struct refusal *refusal, const struct schema_op *from, const uint8_t *value, struct part to)
+static void fill_element(struct refusal_fill *refusal, const struct schema_op *from, const uint8_t *value, struct part to)
 {
     fill_error(refusal, to);
     if (from->type != SCHEMA_STRUCT) {
@@ -178,7 +178,7 @@ static void fill_element(struct refusal *refusal, const struct schema_op *from, 
 /* Makes an element of the response's `list` for each element of the request's lists that are nested as deep. In a deeper list of the
  * request that has other names, the lists inside it are used instead. Returns the number of elements. If `next` is NULL, only counts them.
  */
-static size_t take_lists(struct refusal *refusal, struct const_part request, int depth, const struct schema_op *list, uint8_t *next)
+static size_t take_lists(struct refusal_fill *refusal, struct const_part request, int depth, const struct schema_op *list, uint8_t *next)
 {
     size_t count = 0, taken = 0;
     const struct schema_op *ops = ops_of(request.layout, &count);
@@ -201,7 +201,7 @@ static size_t take_lists(struct refusal *refusal, struct const_part request, int
     return taken;
 }
 
-static void fill_lists(struct refusal *refusal, struct const_part request, struct part response)
+static void fill_lists(struct refusal_fill *refusal, struct const_part request, struct part response)
 {
     size_t count = 0;
     const struct schema_op *ops = ops_of(response.layout, &count);
@@ -223,7 +223,7 @@ static void fill_lists(struct refusal *refusal, struct const_part request, struc
 #define NEW_LIST(refusal, name, count) new_refusal_list(refusal, KMSG_STRUCT_##name, sizeof(struct name), (size_t)(count))
 
 /* An entry is named by a list. */
-static void name_quota_entries(struct refusal *refusal, const struct alter_client_quotas_request *request,
+static void name_quota_entries(struct refusal_fill *refusal, const struct alter_client_quotas_request *request,
                                struct alter_client_quotas_response *response)
 {
     response->entries = NEW_LIST(refusal, alter_client_quotas_response_entries, request->entries_count);
@@ -240,7 +240,7 @@ static void name_quota_entries(struct refusal *refusal, const struct alter_clien
 }
 
 /* Java's client reports the error only if each partition is there. */
-static void list_reassignments(struct refusal *refusal, const struct alter_partition_reassignments_request *request,
+static void list_reassignments(struct refusal_fill *refusal, const struct alter_partition_reassignments_request *request,
                                struct alter_partition_reassignments_response *response)
 {
     response->responses = NEW_LIST(refusal, alter_partition_reassignments_response_responses, request->topics_count);
@@ -260,7 +260,7 @@ static void list_reassignments(struct refusal *refusal, const struct alter_parti
 bool refusal_fill(int16_t api_key, int16_t api_version, const void *request, int16_t error, struct slice message, struct arena *arena,
                   void *response)
 {
-    struct refusal refusal = {.arena = arena, .error = error, .message = message};
+    struct refusal_fill refusal = {.arena = arena, .error = error, .message = message};
     struct part to = {message_layout(api_response(api_key), api_version), response};
     codec_set_defaults(api_response(api_key), response);
     const struct schema_op *top_error = find_error(to.layout);
