@@ -9,7 +9,7 @@
 #   CONTAINERS_RUN                         scripts of test-containers, which find the image in build/dist
 #   STATIC_RUN                             scripts of test-static, which find build/static-{amd64,arm64}/skiff
 #   UPGRADE_RUN, SCALE_RUN                 scripts of test-upgrade and test-scale
-#   RELEASED_RUN, DEPLOY_RUN_RELEASED      scripts of check and test-deploy that run a released commit
+#   DEPLOY_RUN_RELEASED                    scripts of test-deploy that run the last release
 
 # Not $(MAKE) in the recipe itself: `make -n` would run the tests.
 BUILD = $(MAKE) --no-print-directory -j$(shell nproc)
@@ -32,12 +32,11 @@ check: ## install what is missing, build, run the tests: 20 to 35 minutes on two
 	@rm -f build/asan/skiff # scripts prefer it, and the first ones run before it is built again
 	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) \
 	  --after '$(BUILD) MODE=asan asan-servers' $(CHECK_RUN_ASAN) \
-	  --after '$(BUILD) MODE=release released-build' $(RELEASED_RUN) \
 	  --after '$(BUILD) MODE=release release-tests' $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW)) \
 	  --after '$(BUILD) MODE=asan check-build' $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(SIM_RUN_ASAN)
 
 test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
-	@SCRIPTS="$(CHECK_RUN) $(RELEASED_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" C_PROGRAMS="$(UNIT_QUICK) $(CHECK_C)" \
+	@SCRIPTS="$(CHECK_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN)" C_PROGRAMS="$(UNIT_QUICK) $(CHECK_C)" \
 	  SLOW_PROGRAMS="$(UNIT_SLOW)" tests/support/folder.sh $(DIR)
 
 # The simulator has one thread, so the thread sanitizer can find nothing in tests/node.

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 RECORD_BYTES = 1024
 ORDINARY = "ordinary"  # the checkout's own disk, whose operations are not counted
 DISKS = {"cloud": 125e6, "desktop": 1000e6, ORDINARY: float("inf")}  # bytes a second, as in tests/support/slow_disk/main.c
-RELEASE = "af3dc46a"
+RELEASE = "2352b8b1"
 
 
 @dataclass(frozen=True)

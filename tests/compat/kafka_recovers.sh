@@ -3,7 +3,7 @@
 # and the padding of a direct write.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
-. "$root/tests/system/released/saved.sh"
+. "$root/tests/system/log/saved.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
 command -v kcat >/dev/null || skip_all "kcat is not installed"

@@ -12,12 +12,10 @@ CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_n
 CHECK_RUN_ASAN += $(call system,faults/faults process/nodes console/logins)
 DEPLOY_RUN += $(call system,console/console console/records)
 COMPAT_RUN += $(call system,faults/real_clients)
-RELEASED_RUN += $(call system,$(addprefix released/,mixed_versions journal moved_log saved_index direct first_cleaning old_controller))
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \
                 nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
                 $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
-DEPLOY_RUN_RELEASED += $(call system,ansible/cluster nodes/upgraded released/mixed_roles released/mixed_af3dc46a released/mixed_f6ffa4a2 \
-                         released/tool_apis_mixed released/links released/implied_upgrade runbook/jobs runbook/alerts tier/released_store)
+DEPLOY_RUN_RELEASED += $(call system,ansible/cluster runbook/jobs runbook/alerts)
 DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory verify/mistakes verify/stalled_clients \
                 verify/rewound_pipeline replication/busy_core)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients \
@@ -32,9 +30,9 @@ COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka link/moved_groups)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
-UPGRADE_RUN += $(call system,released/site_upgrade released/chart_values)
+UPGRADE_RUN += $(call system,released/site_upgrade released/mixed_roles released/chart_values)
 SCALE_RUN += $(call system,scale/thirty_nodes)
-LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(RELEASED_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
+LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
           $(UPGRADE_RUN) $(SCALE_RUN)
 CHECK_RUN += $(filter-out $(LISTED) %/costs.py %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
@@ -63,9 +61,9 @@ ANALYSIS_RUN_ASAN += $(patsubst %,'SKIFF_BUILD=asan %',$(call system,security/tr
 
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
-UPGRADE_RUN += $(call of_release,$(addprefix cli/,apply controller_configs grammar move records reports tool_inputs topic_apply) \
+UPGRADE_RUN += $(call of_release,$(addprefix cli/,apply grammar move records reports tool_inputs topic_apply) \
                  cli/undelete cli/verbs dashboard/routes http/http http/in_sync registry/logins registry/checked_topics link/selection \
-                 $(addprefix process/,check_config nodes supervised) backup/round_trip doctor/diagnoses faults/faults \
+                 $(addprefix process/,check_config nodes supervised) backup/round_trip faults/faults \
                  nodes/add_and_drain verify/verdict)
 UPGRADE_RUN += 'tests/system/released/scripts.sh tests/compat/tutorial/fast.sh'
 STATIC_RUN += $(call of_release,$(addprefix packages/,python node java))
@@ -84,7 +82,7 @@ $(B)/disk-fault.so: tests/system/disks/disk_fault.c
 released-build:
 	@tests/system/released/build.sh
 
-soak: ## long: two hours of faults and an upgrade on real nodes (root; SOAK='--minutes 120 --seed N')
+soak: ## long: two hours of faults on real nodes (root; SOAK='--minutes 120 --seed N')
 	@$(call PREPARE,tests) && $(BUILD) MODE=tsan build/tsan/skiff
 	@tests/system/soak/soak.sh $(SOAK)
 

@@ -124,9 +124,6 @@ def why_missing(need):
             return setup.stdout.strip()
         setup.check_returncode()
         return ""
-    if need == "released":
-        script = 'root=$0 && . "$root/tests/system/released/lib.sh" && build_released e05a83b || echo "$why_not"'
-        return subprocess.check_output(["bash", "-c", script, ROOT], text=True).strip()
     if need in FEATURE_OF and (reason := why_lacking(FEATURE_OF[need])):
         return reason
     if need in ("root", "cgroup", "namespaces"):

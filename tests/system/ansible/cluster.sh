@@ -20,19 +20,21 @@ jam() { on "$1" "mkdir $jam_folder && printf '[Unit]\nRefuseManualStop=yes\n' >$
 unjam() { on "$1" "rm -r $jam_folder && systemctl daemon-reload"; }
 
 install_release() {
-  build_released e05a83b || skip_all "$why_not"
+  build_released "$last_release" || skip_all "$why_not"
   copy_example_inventory
   set_variable skiff_binary "$released"
   set_variable skiff_tool_binary "$tools/skiff"
   play "--check --diff on empty hosts" site.yml --check --diff
   same "it shows three configs and writes nothing" 3 "$(grep -c '^+node.id=' "$work/played")$(files_of_skiff 1)"
-  play "release 0.1.0 is installed on three hosts" site.yml
+  play "the last release is installed on three hosts" site.yml
   same "three voters, and the example's topic three times" "[1, 2, 3] [6, 6, 6]" "$(voters) $(listed '[n["replicas"] for n in nodes]')"
   unchanged "a second run" site.yml
 }
 
 upgrade() {
-  local today
+  local today before
+  build_released "$last_release" || skip_all "$why_not"
+  before=$("$released" --version | cut -d' ' -f2)
   today=$("$tools/skiff" --version | cut -d' ' -f2)
   unset_variable skiff_binary
   unset_variable skiff_tool_binary
@@ -40,11 +42,10 @@ upgrade() {
   refused "site.yml replaces no program" "Only upgrade.yml replaces it" site.yml
   jam "$second"
   refused "an upgrade stops at a node that does not restart" "did not get ready" upgrade.yml
-  same "the cluster is mixed" "$today 0.1.0 0.1.0" "$(versions)"
+  same "the cluster is mixed" "$today $before $before" "$(versions)"
   unjam "$second"
   play "the upgrade resumes" upgrade.yml
   same "all run $today after one restart each, the active controller last" "$today $today $today $first $second $active" "$(versions) $(starts 1 2 3)"
-  must "the feature levels are raised" on 1 skiff features upgrade
 }
 
 restart() {

@@ -14,9 +14,11 @@ refuses() { # REGEX COMMAND...: the command fails, and says so
   if text=$("${@:2}" 2>&1) || ! grep -qE -- "$1" <<<"$text"; then unexpected "$text"; fi
 }
 
-# Makes the folder `released`, with the chart of release 0.2.0.
-unpack_released_chart() { mkdir released && git -C "$root" archive f6ffa4a2:deploy/helm/skiff | tar -x -C released; }
-no_history="git does not know commit f6ffa4a2 here (a shallow clone, or no clone)"
+# shellcheck source=tests/system/released/lib.sh
+. "$root/tests/system/released/lib.sh"
+# Makes the folder `released`, with the chart of the last release.
+unpack_released_chart() { mkdir released && git -C "$root" archive "$last_release:deploy/helm/skiff" | tar -x -C released; }
+no_history="git does not know commit $last_release here (a shallow clone, or no clone)"
 
 # For the tests without Kubernetes. They use the Helm of deploy/deps.sh, and the PyYAML that its yamllint has brought.
 use_helm_alone() {

@@ -72,14 +72,6 @@ for name in prepare apply; do
   check "but not a topic's" is_final 'no setting retention.ms' hook "$name" 'config={"retention.ms": -1}'
   check "nor a typo in a topic" is_final 'name: retension.ms' hook "$name" 'topics=[{"name": "a", "config": {"retension.ms": 1}}]'
 done
-# The program of release 0.2.0, which image.tag may still name, has no --strict, and exits with 1 at an unknown option.
-mkdir old && cat >old/skiff <<END && chmod +x old/skiff
-#!/usr/bin/env bash
-case \$* in 'server --help') ;; *--strict*) exit 1 ;; *) exec "$skiff" "\$@" ;; esac
-END
-with_old_image() { PATH=$work/old:$PATH "$@"; } # COMMAND...
-check "an upgrade that keeps the released image passes" with_old_image hook prepare 'config={"log.retention.ms": -1}'
-check "unless it has a topic's setting" is_final 'no setting retention.ms' with_old_image hook prepare 'config={"retention.ms": -1}'
 check "a topic that needs the nodes' next config does not stop the upgrade" hook prepare \
   '{"tiered": {"url": "file://'"$work"'/tier"}, "topics": [{"name": "a", "config": {"remote.storage.enable": true}}]}'
 check "nor does one that needs their warehouse" hook prepare \

@@ -154,18 +154,6 @@ same "only extra objects that are strings are templates" 'kafka one text {{ $lab
   "$(objects '[.[] | select(.kind == "Secret")] | sort_by(.metadata.name)[] | .metadata.name, .stringData.a // empty')"
 check "a repository keeps its own registry" lacks mirror render --set global.imageRegistry=mirror,image.repository=own.example/skiff
 
-immutable_fields() { # CHART
-  chart=$1 with_values -f secure.yaml --set persistence.storageClass=fast,global.storageClass=slow,external.type=NodePort &&
-    jq -S "($nodes | del(.template)), (.[] | select(.kind == \"Service\") | .metadata.name, .spec.selector)" objects.json
-}
-if unpack_released_chart; then
-  # The new templates get the old defaults, as with `helm upgrade --reuse-values`.
-  cp -r "$chart" reused && cp released/values.yaml reused
-  same "the released chart's values give the same selectors and claims" "$(immutable_fields released)" "$(immutable_fields reused)"
-else
-  skip "the released chart's values" "$no_history"
-fi
-
 check "helm lint has no finding" helm lint --strict "$chart"
 same "rendering twice gives the same bytes" "$(render -f secure.yaml)" "$(render -f secure.yaml)"
 check "there is no role, and no service for the dashboard" lacks 'kind: .*Role|-dashboard' render

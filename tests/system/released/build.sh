@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the released commits before the tests that run them. Where the history lacks one, those tests say so.
+# Builds the last release before the tests that run it. Where the history lacks it, those tests say so.
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 . "$root/tests/system/released/lib.sh"
-build_released e05a83b || true
+build_released "$last_release" || true

@@ -2,6 +2,8 @@
 
 # What releases stored: COMMIT.tar.gz or COMMIT-NAME.tar.gz, and beside each a .txt with what the clients of that release saw.
 golden=$root/tests/system/released/data
+# The only release whose program the tests run: 0.3.0.
+last_release=2352b8b1
 
 # Builds a released commit from this checkout's own history, once, and sets `released` to its program.
 # The status is 1, with the reason in `why_not`, where the history does not have it. A build that fails ends the script.

@@ -10,7 +10,7 @@ import rig
 from caller import Caller, tls_context
 from rig import Node, check, finish, jaas, matches, properties, same, tool
 from secured import SecuredCluster
-from verifier import CLIENT_SETTINGS, PATIENCE_S, Verifier, patiently
+from verifier import CLIENT_SETTINGS, Verifier, patiently
 
 OLD, NEW, ENDPOINT = sys.argv[1], rig.SERVER, sys.argv[2]
 TODAYS_TOOL = rig.TOOL
@@ -148,10 +148,6 @@ def check_whole_history(when: str) -> None:
     comes_to(f"{when}: the cluster is healthy", "^0: healthy", "health")
 
 
-def check_level(when: str, level: int) -> None:
-    comes_to(f"{when}: skiff.version is {level}", rf"\nskiff\.version +{level} ", "cluster", "features")
-
-
 # ---- the manual's steps ----
 
 
@@ -178,21 +174,9 @@ def roll(what: str, program: str) -> None:
         start_node(node)
         wanted = [VERSIONS[each.server] for each in site.nodes]
         must(f"{when}: the nodes run {wanted}", patiently(lambda w=wanted: [each["version"] for each in list_nodes()["nodes"]] == w))
-        if len(set(wanted)) > 1:
-            matches(f"{when}: the levels cannot be raised", "^1: .*Upgrade these nodes first", run("cluster", "upgrade", "--yes"))
         check_logins(when, node)
         check_features(when)
-    check_level(what, 8)
     check_whole_history(what)
-
-
-def check_no_way_back(node: Node) -> None:
-    node.stop()
-    node.server = OLD
-    status = node.launch().process.wait(PATIENCE_S)
-    matches("the release refuses to run at the new level", r"^[1-9]\d*: .*skiff\.version", f"{status}: {node.log()[node.log_start :]}")
-    node.server = NEW
-    start_node(node)
 
 
 site = SecuredCluster(3, SETTINGS | STORE)
@@ -209,7 +193,7 @@ add_user("shop", all_of("moving"), address=source.address("CLIENT"))
 add_user("copier", "--operation Read --operation DescribeConfigs --topic * --group *", address=source.address("CLIENT"))
 site.skiff("topic", "create", "private")
 delete_topic("for-the-upgrade")
-delete_topic("for-the-next-level", *TIERED)
+delete_topic("for-the-crash", *TIERED)
 AS_SHOP = "--command-config", login_of("shop"), "--rate", "3"
 canary = Verifier("shop", "--bootstrap-server", site.bootstrap, *AS_SHOP, *(f"--topic-config={setting}" for setting in TIERED))
 mover = Verifier("moving", "--bootstrap-server", source.address("CLIENT"), "--move-to", site.bootstrap, *AS_SHOP)
@@ -219,7 +203,6 @@ check_features("the release")
 check_whole_history("the release")
 
 rig.TOOL = TODAYS_TOOL
-check_level("the release", 8)
 matches("today's tool backs up a topic of the release", "^0: ", run("backup", "before", "--topic", canary.topic + "-in"))
 roll("the upgrade", NEW)
 undelete_topic("for-the-upgrade")
@@ -228,10 +211,6 @@ roll("the downgrade", OLD)
 undelete_topic("for-the-downgrade")
 roll("the second upgrade", NEW)
 
-matches("the levels are raised", "^0: .*from 8 to 9", run("cluster", "upgrade", "--yes"))
-check_level("afterwards", 9)
-check_features("at the new level")
-check_no_way_back(site.nodes[0])
 for each_node in site.nodes:
     each_node.abandon()
 site.start()
@@ -239,7 +218,7 @@ for each_node in site.nodes:
     check_logins(f"after a crash of all nodes, {each_node.name}", each_node)
 check_features("after the crash")
 check_whole_history("after the crash")
-undelete_topic("for-the-next-level")
+undelete_topic("for-the-crash")
 
 with mover.moving():
     comes_to("the link is ready", "ready for a promotion", "link", "status", "dr")

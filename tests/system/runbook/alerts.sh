@@ -360,14 +360,9 @@ page_skifffewvoters() {
 
 page_skiffmixedversions() {
   find_previous_release || return
-  # The previous release can only be part of a cluster that it has founded.
-  given cluster stop
-  for i in 0 1 2; do rm -r "${TEST_VOLUMES:?}/$i"/* && install_on "$i" "$released"; done
-  given cluster start --wait
-  create_orders
-  for i in 0 2; do install_on "$i" "$tools/skiff" && given cluster restart "$i" --wait; done
+  install_on 1 "$released" && given cluster restart 1 --wait
   fires "run 2 different"
-  step 1 " 0\.1\.0 "
+  step 1 "[+]${last_release:0:7} "
   PACKAGE=$tools/skiff step 2
 }
 

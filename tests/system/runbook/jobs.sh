@@ -205,7 +205,7 @@ page_upgrade() {
   find_previous_release || return
   export PACKAGE=$tools/skiff OLD_PACKAGE=$released
   configure_nodes 3
-  for i in 0 1 2; do install_on "$i" "$released"; done
+  for i in 0 1 2; do install_on "$i" "$released" && set_setting "$i" initial.features transaction.version=1; done
   given cluster start --wait
   stream
   on_node 0

@@ -124,6 +124,6 @@ lose_the_complete_replica() { # TOPIC
 # Sets `released` to the program of the previous release, or else `why_skipped`.
 find_previous_release() {
   . "$root/tests/system/released/lib.sh"
-  build_released e05a83b || { why_skipped=$why_not; return 1; }
+  build_released "$last_release" || { why_skipped=$why_not; return 1; }
 }
 install_on() { ln -sf "$2" "$work/cluster/$1/program"; } # NODE PROGRAM

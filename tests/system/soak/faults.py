@@ -153,6 +153,4 @@ def reassign(target: Target) -> None:
 RESETTING: list[Fault] = [kill_node, kill_twice, kill_during_upload, restart_node, reassign]
 # With the right node as their target, these leave one node's process and all disks in place.
 SPARING: list[Fault] = [*RESETTING, kill_others, pause_node, pause_store, restart_store, cut_off_node, cut_between_others, fill_disk]
-# af3dc46a can elect a replica that has lost its segments, and the other replicas then delete theirs.
-FOR_RELEASED: list[Fault] = [*SPARING, kill_all, wipe_disk]
-ALL: list[Fault] = [*FOR_RELEASED, delete_segments]
+ALL: list[Fault] = [*SPARING, kill_all, wipe_disk, delete_segments]

@@ -50,7 +50,7 @@ def measure_node(node: Node) -> dict[str, float]:
 class Sampler(threading.Thread):
     def __init__(self, cluster: Cluster, spared: Node) -> None:
         super().__init__(daemon=True)
-        self.cluster, self.spared, self.phase = cluster, spared, "released"
+        self.cluster, self.spared, self.phase = cluster, spared, "tsan"
         self.stopping = threading.Event()
 
     def run(self) -> None:

@@ -92,7 +92,7 @@ def increase(samples: list[Sample], counter: str) -> float:
 
 def judge_tiering(samples: list[Sample]) -> Iterator[Verdict]:
     """Looks at the second half of each phase, to notice tiering that started and then got stuck."""
-    for phase in ("released", "tsan", "last"):
+    for phase in ("tsan", "last"):
         part = [sample for sample in samples if sample["phase"] == phase]
         for counter in ("tier_copied_bytes_total", "tier_fetched_bytes_total"):
             amount = increase(part[len(part) // 2 :], counter)

@@ -21,7 +21,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--minutes", type=int, default=120, help="the length of the run, 4 to 1440 (default 120)")
     parser.add_argument("--interval", type=int, default=60, help="seconds from one fault to the next, 5 to 120 (default 60)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="draws the faults (default: random)")
-    for name in ("--released", "--tsan", "--subnet"):
+    for name in ("--tsan", "--subnet"):
         parser.add_argument(name, help=argparse.SUPPRESS)
     parser.add_argument("--namespaces", nargs=3, help=argparse.SUPPRESS)
     options = parser.parse_args(sys.argv[1:])
@@ -118,17 +118,11 @@ class Soak:
             self.step(f"{node.name} restarts as {server}", node.stop)
             self.run_round()
 
-    def raise_version(self) -> None:
-        rig.matches("the level rises", "skiff.version is raised from 7", self.cluster.tool("features", "upgrade"))
-
     def run(self) -> None:
         rounds = self.options.rounds
         self.cluster.await_writes()
         self.cluster.retain_by_size()
-        self.run_phase("released", faults.FOR_RELEASED, rounds * 5 // 12)
-        self.roll("upgrade", faults.FOR_RELEASED, self.options.tsan)
-        self.step("skiff features upgrade", lambda: wait_for(self.raise_version))
-        self.run_phase("tsan", faults.ALL, rounds // 6)
+        self.run_phase("tsan", faults.ALL, rounds * 2 // 5)
         self.roll("restart", faults.ALL, rig.SERVER)
         self.run_phase("last", faults.SPARING, rounds - self.round)
 
@@ -136,7 +130,7 @@ class Soak:
 def main() -> None:
     options = parse_options()
     print(f"# make soak SOAK='--minutes {options.minutes} --interval {options.interval} --seed {options.seed}'; files in {rig.WORK}")
-    cluster = Cluster(options.subnet, options.namespaces, options.released)
+    cluster = Cluster(options.subnet, options.namespaces, options.tsan)
     cluster.recover()
     verifier = Verifier(cluster)
     soak = Soak(options, cluster, verifier)

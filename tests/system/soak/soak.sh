@@ -14,9 +14,6 @@ if [[ -z ${CUT_OFF_INSIDE-} ]]; then
 fi
 # shellcheck source=tests/support/machines.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/machines.sh"
-# shellcheck source=tests/system/released/lib.sh
-. "$root/tests/system/released/lib.sh"
-build_released af3dc46a || cannot_run "$why_not"
 
 mkdir -p "$root/build/soak"
 out=$(mktemp -d "$root/build/soak/$(date +%Y%m%d-%H%M%S)-XXXXXX") || exit 1
@@ -29,6 +26,6 @@ for i in 0 1 2; do
 done
 # The environment is empty so that no node inherits a proxy or Amazon's credentials.
 env -i PATH="$PATH" HOME="$out" PYTHONPATH="$PYTHONPATH" AWS_EC2_METADATA_DISABLED=true TEST_WORK="$out" SKIFF_SERVER="$skiff" \
-  python3 -B -u "$root/tests/system/soak/soak.py" --released "$released" --tsan "$root/build/tsan/skiff" \
+  python3 -B -u "$root/tests/system/soak/soak.py" --tsan "$root/build/tsan/skiff" \
   --subnet "$subnet" --namespaces "${holders[@]}" "$@" || exit 1
 rm -rf "$out/store" "$out"/*.img

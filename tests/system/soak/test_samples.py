@@ -12,9 +12,9 @@ STEADY = {"pid": 7, "heap_bytes": 6 * MIB, "memory_bytes": 20 * MIB, "descriptor
 
 
 def made_up(source: str = "node0", **added: Callable[[float], float]) -> list[Sample]:
-    """Three phases of 44 minutes. In the last, each function of the minute is added to that measure of `source`."""
+    """Two phases of 44 minutes. In the last, each function of the minute is added to that measure of `source`."""
     samples: list[Sample] = []
-    for phase in ("released", "tsan", "last"):
+    for phase in ("tsan", "last"):
         for second in range(0, 44 * 60, 10):
             values = STEADY | {"tier_copied_bytes_total": second / 60, "tier_fetched_bytes_total": second / 60}
             sample: Sample = {"time": second, "phase": phase, "spared": "node0"} | {name: dict(values) for name in (*NODES, "store")}
@@ -61,7 +61,7 @@ def cases() -> Iterator[Verdict]:
     yield expect("an empty object a minute fails", made_up("store", files=lambda m: m), "files of store")
     yield expect("a leak that a restart hides fails", made_up(memory_bytes=lambda m: m % 22 * MIB, pid=lambda m: m // 22), "one process")
     yield expect("a short run is skipped, not passed", made_up()[:-200], "SKIP")
-    yield expect("no samples fail", [], *["rises"] * 6, "has samples")
+    yield expect("no samples fail", [], *["rises"] * 4, "has samples")
 
     samples = made_up()
     for sample in samples[-60:]:

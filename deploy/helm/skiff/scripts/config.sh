@@ -82,13 +82,7 @@ print_server_config() { # POD-INDEX
   print_table_secrets
 }
 
-check_strictly() { # FILE
-  if [[ $(skiff server --help) == *--strict* ]]; then
-    skiff server --check-config "$1" --strict 2>&1
-  else # the image of release 0.2.0
-    skiff server --check-config "$1" 2>&1 | awk '{ print } /there is no setting/ { status = 1 } END { exit status }'
-  fi
-}
+check_strictly() { skiff server --check-config "$1" --strict 2>&1; } # FILE
 
 missing_tls_file() {
   local file
