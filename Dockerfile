@@ -2,7 +2,7 @@
 ARG BASE=debian:12-slim
 FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS build
 WORKDIR /skiff
-COPY deploy/deps.sh deploy/
+COPY deploy/deps.sh deploy/compiler.sh deploy/
 RUN deploy/deps.sh image
 
 ARG TARGETARCH

@@ -21,10 +21,9 @@ GEN    := build/gen
 MAKEFLAGS += --no-builtin-rules
 SHELL  := /bin/bash
 
-# Goals that only build use all cores, unless -j says otherwise. Goals that test run one at a time: tests/run.py fills the cores itself.
-# Make 4.3 shows the -j of a parent make only in the environment.
-BUILD_GOALS := all analyze unit sim check-build install dist deb image static packages wheel npm jar go-module build/%
-ifeq ($(filter-out $(BUILD_GOALS),$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
+# Make uses all cores, unless -j says otherwise or `clean` would run beside a build. Make 4.3 shows the -j of a parent make only in the
+# environment.
+ifeq ($(filter clean,$(MAKECMDGOALS))$(filter -j%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS")),)
 MAKEFLAGS += -j$(shell nproc)
 endif
 
@@ -34,9 +33,10 @@ TRIPLET_arm64 := aarch64-linux-gnu
 TRIPLET_amd64 := x86_64-linux-gnu
 TOOL_PREFIX := $(or $(TRIPLET_$(CROSS)),$(error CROSS=$(CROSS): give arm64 or amd64))-
 SYSROOT := build/sysroot-$(CROSS)
-$(if $(shell command -v $(TOOL_PREFIX)gcc),,$(error $(TOOL_PREFIX)gcc is missing: install crossbuild-essential-$(CROSS)))
+$(if $(shell command -v clang-22 >/dev/null && command -v $(TOOL_PREFIX)ld),,$(error Install clang-22 and crossbuild-essential-$(CROSS)))
 $(if $(wildcard $(SYSROOT)/shlibs),,$(error The libraries for $(CROSS) are missing: run deploy/package/sysroot.sh $(CROSS)))
-override CC := $(TOOL_PREFIX)gcc --sysroot=$(SYSROOT)
+# Debian has no GCC 16 for another architecture. Its older one gives clang only the linker and libgcc.
+override CC := clang-22 --target=$(TRIPLET_$(CROSS)) --sysroot=$(SYSROOT) --gcc-toolchain=/usr
 AR     := $(TOOL_PREFIX)ar
 B      := $(B)-$(CROSS)
 endif
@@ -81,7 +81,7 @@ LDFLAGS_MODE := $(LDHARD) -Wl,--gc-sections
 else ifeq ($(MODE),debug)
 CFLAGS_MODE := -O0 -DSKIFF_VERIFY=1
 else ifeq ($(MODE),cov)
-CFLAGS_MODE := -O0 --coverage -DSKIFF_VERIFY=1
+CFLAGS_MODE := -O1 --coverage -DSKIFF_VERIFY=1
 LDFLAGS_MODE := --coverage
 else
 CFLAGS_MODE := -O1 $(SAN_$(MODE)) -DSKIFF_VERIFY=1
@@ -94,16 +94,16 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 
 # ---- what must be installed --------------------------------------------------------------------------------------------
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
-NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
-LONG_TARGETS := long-sim sim-coverage model mutants long-analysis test-deploy test-containers test-static test-readme compat oracle \
-                compat-clients compat-suites soak link-soak power-cuts test-upgrade test-scale
-INSTALLING_GOALS := check long nightly compat-all $(LONG_TARGETS)
-ifneq ($(filter-out clean help version long-list long-status deps demo $(INSTALLING_GOALS),$(or $(MAKECMDGOALS),all)),)
-ifeq ($(wildcard build/tools-found),)
-MISSING := $(strip $(foreach t,$(firstword $(CC)) protoc-c,$(if $(shell command -v $(t)),,$(t))) \
-  $(if $(shell command -v $(firstword $(CC))),$(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(CC) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null 2>&1 || echo '<$(h)>'))))
+NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h snappy-c.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
+# These goals need no compiler, or install what they need before they call make again.
+WITHOUT_TOOLS := clean help version deps demo check lint long long-% soak tested-clients
+ifneq ($(filter-out $(WITHOUT_TOOLS),$(or $(MAKECMDGOALS),all)),)
+ifneq ($(file <build/tools-found),$(BUILD_CC))
+$(if $(shell deploy/compiler.sh '$(BUILD_CC)'),,$(error Skiff needs GCC 16 or clang 22, and '$(BUILD_CC)' is neither. 'make deps' installs clang-22 on Debian))
+MISSING := $(strip $(if $(shell command -v protoc-c),,protoc-c) \
+  $(foreach h,$(NEEDED_HEADERS),$(shell echo '#include <$(h)>' | $(BUILD_CC) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null 2>&1 || echo '<$(h)>')))
 $(if $(MISSING),$(error Not installed: $(MISSING). 'make deps' installs what Debian and Ubuntu have, and says what to install elsewhere))
-$(shell mkdir -p build && touch build/tools-found)
+$(shell mkdir -p build && echo '$(BUILD_CC)' >build/tools-found)
 endif
 endif
 
@@ -276,7 +276,7 @@ version:
 # them, finds none, and takes everything that includes them for up to date.
 VIEWS := $(foreach f,$(FOLDERS),$(addprefix $(subst /,.,$f):,$(SEES_$f)))
 VIEWED := $(CURDIR) $(VIEWS) $(wildcard $(FOLDERS:=/*.h) $(FOLDERS:=/*.def))
-ifneq ($(filter-out clean help version long nightly long-list long-status,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out clean help version,$(or $(MAKECMDGOALS),all)),)
 ifneq ($(shell cat build/inc/.done 2>/dev/null),$(strip $(VIEWED)))
 $(shell rm -rf build/inc; mkdir -p build/inc/tests $(addprefix build/inc/,$(subst :,/,$(VIEWS))))
 $(shell ln -s $(addprefix $(CURDIR)/,common proto controller broker deploy tests) build/inc/tests; shopt -s nullglob; \
@@ -328,16 +328,16 @@ demo: ## install what is missing, build, run three nodes and kill the leader
 	@$(MAKE) --no-print-directory demo-run
 demo-run: all $(DEMO_NEEDS)
 	@deploy/failover-demo.sh
-deps: ## install the Debian packages that build and tests need
-	@deploy/deps.sh tests
+deps: ## install the Debian packages that the build needs
+	@deploy/deps.sh build
 
 # deploy/local-cluster.sh asks the nodes through the probe.
 all: $(B)/skiff $(B)/probe ## build the skiff binary (MODE=release|debug|asan|tsan|cov)
-clean: ## remove build/, except the copies in which long targets run
-	rm -rf $(filter-out build/long,$(wildcard build/*))
+clean: ## remove build/
+	rm -rf build
 help:
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
-	@echo 'docs/internals/testing.md has the targets for single kinds of tests.'
+	@echo 'make long-GROUP runs one group of the long tests: $(LONG_GROUPS).'
 .PHONY: all clean help demo demo-run deps
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -14,6 +14,7 @@ make_debian_base() { # ROOT OTHER_ARCHITECTURE
   local packages libraries release mirror
   read -ra packages < <(sed -nE 's/^(build|image)=\((.*)\)/\2/p' "$here/../../../deploy/deps.sh" | xargs)
   mapfile -t libraries < <(printf '%s\n' "${packages[@]}" | grep lib)
+  packages+=(clang-22)
   [[ $(cat "$1/packages/wanted") != "${packages[*]}" ]] || return 0
   # shellcheck disable=SC2016 # apt's fields
   read -r release mirror < <(apt-get indextargets --format '$(CODENAME) $(REPO_URI)' 'Label: Debian')

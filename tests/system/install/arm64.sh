@@ -2,8 +2,8 @@
 # Builds for arm64, and runs the programs of tests/unit and the packaged node under qemu.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 [[ $arch != arm64 ]] || skip_all "on this machine make check tests arm64"
-for tool in aarch64-linux-gnu-gcc qemu-aarch64 apt-get; do
-  command -v "$tool" >/dev/null || skip_all "$tool is missing (Debian packages crossbuild-essential-arm64, qemu-user)"
+for tool in clang-22 aarch64-linux-gnu-ld qemu-aarch64 apt-get; do
+  command -v "$tool" >/dev/null || skip_all "$tool is missing (Debian packages clang-22, crossbuild-essential-arm64, qemu-user)"
 done
 cd "$root" || exit 1
 deploy/package/sysroot.sh arm64 || skip_all "apt cannot fetch the libraries for arm64"

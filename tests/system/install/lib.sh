@@ -12,10 +12,10 @@ quiet_make() { MAKEFLAGS='' make --silent --no-print-directory MODE=release "$@"
 build_with() { MAKEFLAGS='' env -C "$1" argument="${3:-}" bash -ec 'make() { command make -s MODE=release ${argument:+"$argument"} "$@"; }; '"$2"; }
 
 # The whole archive, uncompressed. The limit is for Debian 12, the Dockerfile's base: later libraries are larger.
-check_image_size() { # ARCHIVE [EXTRA_MB]
+check_image_size() { # ARCHIVE
   local bytes limit_mb=40
   bytes=$(stat -c %s "$1")
-  ! grep -qs '^12\.' /etc/debian_version || limit_mb=$((31 + ${2:-0}))
+  ! grep -qs '^12\.' /etc/debian_version || limit_mb=32
   check "the image is under $limit_mb MB: $bytes bytes" test "$bytes" -lt $((limit_mb * 1000000))
 }
 
