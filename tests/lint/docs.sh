@@ -3,7 +3,7 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 2
 
-pages=$(git ls-files '*.md')
+pages=$(tests/lint/files.sh '*.md')
 [ -n "$pages" ] || { echo "1..0 # SKIP docs: git lists no pages"; exit; }
 
 missing=$(grep -ohE '`(common|proto|controller|broker|tests|deploy|docs)/[A-Za-z0-9_./-]*`' $pages | tr -d '`' | sort -u |

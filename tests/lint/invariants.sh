@@ -13,7 +13,7 @@ check "$page explains each id once" "$(sort <<<"$ids" | uniq -d)"
 
 # Letters that begin an id. A-Z is a range of letters, J-XX an option of Java, T-010 a tutorial.
 letters=$(sed 's/-.*//' <<<"$ids" | sort -u | paste -sd'|')
-used=$(git ls-files '*.[ch]' '*.md' '*.sh' '*.txt' '*.def' '*.kmsg' '*.proto' '*.mk' Makefile | grep -vxF "$page" |
+used=$(tests/lint/files.sh '*.[ch]' '*.md' '*.sh' '*.txt' '*.def' '*.kmsg' '*.proto' '*.mk' Makefile | grep -vxF "$page" |
   xargs grep -ohwE "($letters)-[A-Z0-9]+" | sort -u | grep -vxE 'A-Z0?|J-XX|T-0[0-9]*|P-(256|384|521)')
 if [ -n "$used" ]; then
   check "$page explains every id that code, docs and tests use" "$(grep -vxF "$ids" <<<"$used")"
