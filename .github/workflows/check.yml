@@ -1,4 +1,4 @@
-# `make check` for each pull request, and for each push to main.
+# `make lint` and `make check` for each pull request, and for each push to main.
 name: check
 'on':
   pull_request:
@@ -14,27 +14,18 @@ defaults:
     shell: bash
 jobs:
   check:
-    # The first image gets the releases that Skiff targets. The second has only Debian's, with which `make check` must work, too.
-    strategy:
-      fail-fast: false
-      matrix:
-        image: ['python:3.15-trixie', 'debian:13']
     runs-on: ubuntu-24.04
     # Tests make namespaces, mounts and cgroups. With these rights a pull request controls the machine, so keep to GitHub's own
     # runners, which are discarded after each job.
     container:
-      image: ${{ matrix.image }}
+      image: python:3.15-trixie
       options: --privileged --init --cgroupns=host --shm-size=2g
     timeout-minutes: 60
     steps:
-      - name: Install git, without which the checkout has no history
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/toolchains
-        if: startsWith(matrix.image, 'python')
       - name: Build and test
         # Only the root cgroup can both hold processes and give its children the memory controller.
         run: |
@@ -44,7 +35,22 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
-          name: test-output-${{ strategy.job-index }}
+          name: test-output
           path: |
-            build/test-output
+            build/*-output
             build/integration/*/cluster/*/log
+
+  # Debian has no GCC 16, so this builds with clang.
+  demo:
+    strategy:
+      matrix:
+        image: ['debian:12', 'debian:13']
+    runs-on: ubuntu-24.04
+    container: ${{ matrix.image }}
+    timeout-minutes: 30
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: make WERROR=1 demo

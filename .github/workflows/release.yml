@@ -9,21 +9,18 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    container: python:3.15-bookworm
-    timeout-minutes: 120
+    # check.yml explains the rights and the cgroup. The deb must run with Debian 12's libraries.
+    container:
+      image: python:3.15-bookworm
+      options: --privileged --init --cgroupns=host --shm-size=2g
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0  # .ci/release looks for the commits of tests/long.txt
+          fetch-depth: 0  # the tests of upgrades build the last release
           persist-credentials: false
-      - uses: ./.github/actions/toolchains
-        with:
-          gcc: ''  # the deb must run with Debian 12's libraries, so Debian's compiler builds it
-      - run: git config --global --add safe.directory "$PWD"
-      - run: apt-get update && deploy/deps.sh tests && deploy/deps.sh static
-      - name: Use the Helm that deploy/deps.sh has installed
-        run: echo ~/.cache/skiff/linters/conda/bin >>"$GITHUB_PATH"
-      - run: .ci/release
+      - uses: ./.github/actions/long-tests
+      - run: echo $$ >/sys/fs/cgroup/cgroup.procs && .ci/release
         env:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
       - uses: actions/upload-artifact@v7

@@ -2,7 +2,9 @@
 COMPAT_RUN += $(patsubst %,tests/compat/%.sh,cleaned_logs config_values coordinator_logs dump_log kafka_files kafka_recovers \
                 request_percentage schemas/beside schemas/values streams_tests tools/beside) $(wildcard tests/compat/java_*.sh tests/compat/wire_*.sh)
 COMPAT_RUN += 'tests/compat/wire_dropped.sh --generated'
-COMPAT_RUN += 'tests/compat/expectations.py kafka' 'tests/compat/tutorial/run.py --with-java' tests/compat/oracle/sequences.sh
+COMPAT_RUN += 'tests/compat/expectations.py kafka' 'tests/compat/tutorial/run.py --with-java'
+# A run needs 3,000 sequences to reach every version.
+ORACLE_RUN += 'tests/compat/oracle/sequences.sh --count 3000' 'tests/compat/oracle/sequences.sh --slow-flush --count 600 --jobs 30'
 COMPAT_RUN += $(sort $(shell find tests/compat/tables -maxdepth 1 -name '*.py' -perm -u+x))
 CHECK_RUN += tests/compat/expectations.py tests/compat/oracle/regressions.sh tests/compat/partition_txn.sh tests/compat/tutorial/fast.sh
 CHECK_RUN += tests/compat/oracle/test_allowed.py

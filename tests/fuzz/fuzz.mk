@@ -18,7 +18,7 @@ $(addprefix $(B)/tests/fuzz/fuzz_value_,avro json protobuf): $(B)/tests/fuzz/val
 fuzz-programs: $(FUZZ:%=$(B)/tests/fuzz/%) $(B)/tests/fuzz/canary
 check-fuzz: $(FUZZ:%=$(B)/tests/fuzz/%)
 	tests/run.py $^
-FUZZ_RUN = --after '$(BUILD) CC=clang MODE=fuzz fuzz-programs' 'tests/fuzz/fuzz.sh 60 canary' $(FUZZ:fuzz_%='tests/fuzz/fuzz.sh $(FUZZ_SECONDS) %')
-fuzz:
-	@tests/run.py --name $@ -t $$(($(FUZZ_SECONDS) + 600)) $(FUZZ_RUN)
+fuzz: ## search for inputs that break the decoders (FUZZ_SECONDS=60 for each)
+	@tests/run.py --name $@ -t $$(($(FUZZ_SECONDS) + 600)) -o build/fuzz-output $(call after,CC=clang-22 MODE=fuzz fuzz-programs) \
+	  'tests/fuzz/fuzz.sh 60 canary' $(FUZZ:fuzz_%='tests/fuzz/fuzz.sh $(FUZZ_SECONDS) %')
 .PHONY: fuzz fuzz-programs check-fuzz

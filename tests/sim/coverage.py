@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Reports, in TAP, how much of the pure code the programs of build/cov have run. `make sim-coverage` runs the simulator and calls this.
+# alone: it reads what the simulator's runs have counted
+"""Reports, in TAP, how much of the product's code build/cov/sim has run.
 
 Branches of assertions are left out: no passing run takes them.
 """
 
-import argparse
 import json
 import re
 import subprocess
@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 BUILD = Path("build/cov")
+PRODUCT = ("common", "proto", "controller", "broker")
 GATED = ("broker/storage", "broker/replication", "broker/coordinators", "controller")
 LINE_PERCENT_MIN = 90
 ASSERTION = re.compile(r"\b(ASSERT|VERIFY)\(")
@@ -71,9 +72,8 @@ def describe_unreached(source: Source) -> str:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folders", nargs="+", type=Path)
-    folders = {folder: list(read_folder(folder)) for folder in sorted(parser.parse_args().folders)}
+    compiled = {notes.parent.relative_to(BUILD) for top in PRODUCT for notes in (BUILD / top).rglob("*.gcno")}
+    folders = {folder: list(read_folder(folder)) for folder in sorted(compiled)}
     sources = [source for found in folders.values() for source in found]
     for folder, found in folders.items():
         print(f"# {folder!s:45} {summarize(found)}")

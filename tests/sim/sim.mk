@@ -22,27 +22,22 @@ check-sim: sim
 	tests/run.py $(subst build/release/,$(B)/,$(SIM_RUN_RELEASE))
 .PHONY: sim check-sim
 
-# $(call SIM_LIST,ARGUMENTS) puts the commands that seeds.py prints into the shell's array `seeds`.
-SIM_LIST = list=$$(tests/sim/gate/seeds.py $1) && mapfile -t seeds <<<"$$list"
-# A long target that resumes must keep what the programs of its earlier parts have written.
-IS_RESUMED = [ -e "$${TEST_JOURNAL-}" ]
-
-# The gate. Most of its seeds run in the build of `make mutants`, which has all invariants and is about four times as fast as the one
-# with sanitizers. The tests of tests/node run beside them, since they reach marks that random faults do not.
-LONG_SIM_TIMES ?= 1
-LONG_SIM_TESTS = $(patsubst $(B)/%,build/mutants/%,$(filter $(B)/tests/node/%,$(UNIT)))
-SHARDED_PROGRAMS = $(call IN_ASAN,$(UNIT_SHARDED))
-LONG_SIM_MARKS := build/long-sim/marks
-long-sim: ## long: the simulator's fixed seeds (LONG_SIM_TIMES=N: N times as many)
-	@deploy/deps.sh tests
-	@$(BUILD) MODE=asan sim $(call IN_ASAN,$(UNIT_SLOW)) $(SHARDED_PROGRAMS)
-	@$(MAKE_MUTANTS) sim $(LONG_SIM_TESTS)
-	@mkdir -p build/long-sim && { $(IS_RESUMED) || : >$(LONG_SIM_MARKS); }
-	@$(call SIM_LIST,gate $(LONG_SIM_TIMES)) && \
-	  MUTANT= SIM_MARKS=$(CURDIR)/$(LONG_SIM_MARKS) tests/run.py --name long-sim -t 3600 -o build/long-sim \
-	  'tests/sim/gate/seeds.py check' "$${seeds[@]}" $(LONG_SIM_TESTS) $(call IN_ASAN,$(UNIT_SLOW)) \
-	  $(SHARDED_PROGRAMS:%='TEST_SHARDS=3 %') 'tests/sim/marks.py $(LONG_SIM_MARKS)'
-.PHONY: long-sim
+# The gate. Most of its seeds run without sanitizers, which is four times as fast, in builds that have all invariants. The ranges among
+# them count the lines that they reach. The tests of tests/node run beside them, since they reach marks that random faults do not.
+LONG_SIM_TIMES := 1
+gate_seeds = $(shell tests/sim/gate/seeds.py gate $1 $(LONG_SIM_TIMES))
+SIM_MARKS := build/sim-marks
+GATE_NODE_TESTS = $(patsubst $(B)/%,build/mutants/%,$(filter $(B)/tests/node/%,$(UNIT)))
+LONG_sim = $(call after,MODE=asan sim unit) SIM_MARKS=$(SIM_MARKS) $(call gate_seeds,build/asan/sim) $(call IN_ASAN,$(UNIT_SLOW)) \
+             TEST_SHARDS=3 $(call IN_ASAN,$(UNIT_SHARDED)) \
+           $(call after,MODE=cov sim) tests/sim/coverage.py SIM_MARKS=$(SIM_MARKS) $(call gate_seeds,build/cov/sim) \
+           $(ON_MUTANTS) 'tests/sim/gate/seeds.py check' 'tests/sim/marks.py $(SIM_MARKS)' \
+             SIM_MARKS=$(SIM_MARKS) $(call gate_seeds,build/mutants/sim) $(GATE_NODE_TESTS)
+# `make long-failed` keeps what the programs that passed have counted.
+long long-sim: long-forget-counts
+long-forget-counts:
+	@rm -f $(SIM_MARKS) $$(find build/cov -name '*.gcda' 2>/dev/null)
+.PHONY: long-forget-counts
 
 MINUTES ?= 10
 SIM_SEEDS := tests/sim/gate/seeds.txt
@@ -54,14 +49,4 @@ sim-search: ## fresh seeds on all cores, and keep those that fail (MINUTES=10; S
 	    --commit "$(or $(COMMIT),an unknown commit)$${changes:+ with uncommitted changes}"
 .PHONY: sim-search
 
-sim-coverage: ## long: the lines and branches that the simulator's fixed seeds reach
-	@deploy/deps.sh tests
-	@$(BUILD) MODE=cov sim
-	@$(IS_RESUMED) || find build/cov -name '*.gcda' -delete
-	@$(call SIM_LIST,coverage) && tests/run.py --name $@ -t 3600 "$${seeds[@]}"
-	@tests/sim/coverage.py $(PURE)
-.PHONY: sim-coverage
-
-model: ## long: Spin explores a model of replication
-	@deploy/deps.sh long
-	@tests/run.py --name $@ -t 1800 $(patsubst %,'tests/sim/model/check.py %',$(shell tests/sim/model/check.py --list))
+LONG_model = $(ON_RELEASE) $(patsubst %,'tests/sim/model/check.py %',$(shell tests/sim/model/check.py --list))

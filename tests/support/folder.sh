@@ -8,7 +8,7 @@ set -euo pipefail
 shopt -s nullglob extglob
 cd "$(dirname "$0")/../.."
 
-# `make test` passes the lists of `make check`.
+# `make test` passes the lists of programs that need only the builds of `make check`.
 is_script() { [[ " ${SCRIPTS-} ${ASAN_SCRIPTS-} " == *" $1"[\ \']* ]]; }
 is_test() { [[ $1 == @(*/programs/main.c|*.transcript) || "${C_PROGRAMS-} ${SLOW_PROGRAMS-} " == *"/${1%.c} "* ]] || is_script "$1"; }
 
@@ -33,7 +33,6 @@ test_folders_of() { # FOLDER
 
 tests_of() { # PATH
   local path=${1%/} folders folder file
-  [[ $path != *.py ]] || ! is_script "${path%.py}.sh" || path=${path%.py}.sh
   if [[ -f $path ]] && is_test "$path"; then
     echo "$path"
     return
@@ -87,15 +86,20 @@ while read -r test; do
       fi
       ;;
     *.transcript) release+=(release-build) && programs+=("tests/compat/tutorial/run.py ${test##*/}") ;;
-    *) release+=(release-build) && programs+=("$test") ;;
+    *)
+      release+=(release-build)
+      if [[ " ${ASAN_SCRIPTS-} " == *" $test "* ]]; then
+        asan+=(asan-servers) && programs+=("SKIFF_BUILD=asan $test")
+      else
+        programs+=("$test")
+      fi
+      ;;
   esac
-  # These run the node with sanitizers if there is one, so it must not be stale.
-  [[ " ${ASAN_SCRIPTS-} " != *" $test "* ]] || asan+=(asan-servers)
 done < <(for path in "${paths[@]}"; do tests_of "${path#./}"; done | sort -u)
 if ((${#programs[@]} == 0)); then
   echo "There is nothing to run. Name a folder of code, as in: make test DIR=broker/storage/log" >&2
   exit 2
 fi
-((${#asan[@]} == 0)) || make --no-print-directory -j"$(nproc)" MODE=asan "${asan[@]}"
-((${#release[@]} == 0)) || make --no-print-directory -j"$(nproc)" MODE=release "${release[@]}"
+((${#asan[@]} == 0)) || make --no-print-directory MODE=asan "${asan[@]}"
+((${#release[@]} == 0)) || make --no-print-directory MODE=release "${release[@]}"
 STORE_TOOLS=build/asan exec tests/run.py "${programs[@]}"

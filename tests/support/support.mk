@@ -14,4 +14,4 @@ WIRE := $(B)/tests/support/wire.o $(B)/common.a
 $(foreach name,group_watch limits probe scrape tear,$(call tool, tests/support/tools/$(name).c, $(WIRE)))
 $(foreach name,admin txn_client,$(call tool, tests/support/tools/$(name).c, $(B)/common.a, -lrdkafka))
 
-CHECK_RUN += tests/support/runner/test_runner.sh tests/support/long/test_long.sh 'tests/support/folder.sh --verify'
+CHECK_RUN += tests/support/runner/test_runner.sh 'tests/support/folder.sh --verify'

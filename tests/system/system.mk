@@ -14,7 +14,7 @@ DEPLOY_RUN += $(call system,console/console console/records)
 COMPAT_RUN += $(call system,faults/real_clients)
 DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/disturbed backup/compacted nodes/remove_voters \
                 nodes/replace security/kernel_tls tier/owner tier/restore_s3 tier/live_copy \
-                $(addprefix install/,package gcc_11 testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
+                $(addprefix install/,package testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster runbook/jobs runbook/alerts)
 DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory verify/mistakes verify/stalled_clients \
                 verify/rewound_pipeline replication/busy_core)
@@ -34,7 +34,7 @@ UPGRADE_RUN += $(call system,released/site_upgrade released/mixed_roles released
 SCALE_RUN += $(call system,scale/thirty_nodes)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
           $(UPGRADE_RUN) $(SCALE_RUN)
-CHECK_RUN += $(filter-out $(LISTED) %/costs.py %/readme.sh %/transactions_cut_off.sh,$(SYSTEM_TESTS))
+CHECK_RUN += $(filter-out $(LISTED) %/costs.py %/transactions_cut_off.sh,$(SYSTEM_TESTS))
 
 # With arguments, at their full length, or as root.
 CHECK_RUN += 'tests/system/security/costs.py Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
@@ -53,11 +53,11 @@ DEPLOY_RUN += 'tests/system/replication/demotion.py --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.py --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
 COMPAT_RUN += 'tests/system/migrate/link_ending.py --kafka' $(call system,cli/on_kafka)
 COMPAT_RUN += 'tests/system/security/rights.py --kafka' 'tests/system/security/jks.py --kafka' 'tests/system/security/kerberos.py --kafka'
-CONTAINERS_RUN += 'tests/system/security/jks.py --kafka' 'tests/system/security/kerberos.py --kafka'
 # These reach each library of the static program.
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
                 console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
-ANALYSIS_RUN_ASAN += $(patsubst %,'SKIFF_BUILD=asan %',$(call system,security/transition cli/send_again))
+SYSTEM_RUN_ASAN += $(call system,security/transition cli/send_again)
+THREADS_RUN += 'SHARDS_BUILD=tsan tests/system/server/shards.sh' SKIFF_BUILD=tsan $(call system,console/sign_on console/acting)
 
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
@@ -82,19 +82,12 @@ $(B)/disk-fault.so: tests/system/disks/disk_fault.c
 released-build:
 	@tests/system/released/build.sh
 
-soak: ## long: two hours of faults on real nodes (root; SOAK='--minutes 120 --seed N')
+SOAK_RUN += 'tests/system/soak/soak.sh --minutes 10 --interval 20' 'tests/system/link/life.py 3'
+soak: ## search for two hours with faults on real nodes (root; SOAK='--minutes 120 --seed N')
 	@$(call PREPARE,tests) && $(BUILD) MODE=tsan build/tsan/skiff
 	@tests/system/soak/soak.sh $(SOAK)
 
-LIFE_MINUTES ?= 30
-link-soak: ## long: a standby of Kafka without a person, then a drill and a promotion (LIFE_MINUTES=30; Java and Maven)
-	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t $$(($(LIFE_MINUTES) * 60 + 3600)) 'tests/system/link/life.py $(LIFE_MINUTES)'
-
-CUTS ?= 12
-power-cuts: ## long: power cuts on ext4, XFS and Btrfs (root; CUTS=12 in each run)
-	@$(call PREPARE,long)
-	@tests/run.py --name $@ -t 3600 --scripts-per-core 1 $(foreach kind,ext4 xfs btrfs,'tests/system/log/real_power_cuts.sh $(kind) $(CUTS)')
+SYSTEM_RUN += $(foreach kind,ext4 xfs btrfs,'TEST_SLOTS=2 tests/system/log/real_power_cuts.sh $(kind) 12')
 
 # `make check-backup` runs all tests of that folder, the long ones too.
 SYSTEM_TARGETS := $(patsubst tests/system/%/,check-%,$(sort $(dir $(SYSTEM_TESTS))))
@@ -102,22 +95,7 @@ check-store: $(STORE_PROGRAMS)
 check-kubernetes: image
 check-packages: packages
 check-released: released-build
-check-install test-packages: deb dist image
+check-install: deb dist image
 $(SYSTEM_TARGETS): check-%: release-build
 	STORE_TOOLS=$(B) tests/run.py -t 3600 $(filter tests/system/$*/%,$(SYSTEM_TESTS))
-
-# Other names, and parts of folders.
-check-examples: check-packages
-check-fault: check-disks
-check-migration: check-migrate
-check-stores: check-store
-check-tiered check-restore: check-tier
-test-runbook: check-runbook
-check-integration: $(filter $(SYSTEM_TESTS),$(CHECK_RUN))
-check-kernel-tls: $(call system,security/kernel_tls)
-test-cross: $(call system,install/arm64)
-test-packages: $(call system,install/testcontainers install/fresh_clone)
-check-integration check-kernel-tls test-cross test-packages: release-build
-	tests/run.py --name $@ -t 3600 $(filter tests/%,$^)
-.PHONY: released-build $(SYSTEM_TARGETS) check-fault check-migration check-stores check-tiered check-restore test-runbook \
-        check-examples check-integration check-kernel-tls test-cross test-packages
+.PHONY: released-build soak $(SYSTEM_TARGETS)

@@ -1,9 +1,5 @@
 name: toolchains
 description: Installs the releases that Skiff targets, in a container of the image python:3.15. Debian's own compiler stays in /usr/bin.
-inputs:
-  gcc:
-    description: The release of GCC that becomes the default. If this is empty, Debian's compiler stays the default.
-    default: '16'
 runs:
   using: composite
   steps:
@@ -33,13 +29,10 @@ runs:
         pip install 'cmake==4.4.*'
     # Debian has no GCC 16. With --sysroot, the one from conda-forge uses Debian's headers and libraries.
     - name: Install GCC
-      if: inputs.gcc != ''
       shell: bash
-      env:
-        GCC: ${{ inputs.gcc }}
       run: |
         pip install py-rattler==0.30.2
-        python3 - "gxx_impl_linux-64=$GCC" <<'END'
+        python3 - "gxx_impl_linux-64=16" <<'END'
         import asyncio, os, rattler, sys
         records = asyncio.run(rattler.solve(["conda-forge"], sys.argv[1:], virtual_packages=rattler.VirtualPackage.detect()))
         asyncio.run(rattler.install([each for each in records if each.name.source != "sysroot_linux-64"], "/opt/gcc", show_progress=False))

@@ -49,7 +49,7 @@ broker lacks the feature. Click a client's name to see the result of each case.
 REPEATING = """
 ## Repeat the tests
 
-`make compat-all` runs all clients and writes this page. To test one client, run
+`make tested-clients` runs all clients and writes this page. To test one client, run
 `tests/compat/clients/matrix.sh --only CLIENT`, and then `tests/compat/clients/report.py`.
 
 The client `registry-java` is built from source. For it, set `SCHEMA_REGISTRY` to a checkout of

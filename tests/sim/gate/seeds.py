@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Reads the seeds of the gate, for `make long-sim` and `make sim-coverage`."""
+"""Reads the seeds of the gate, for `make long-sim`."""
 
 import argparse
 import re
+import shlex
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,7 +12,7 @@ ROOT = Path(__file__).resolve().parents[3]
 COMMAND = re.compile(r"(?P<program>\S+)(?P<options>( \S+)*?) --seed (?P<seed>\d+)( --runs (?P<runs>\d+))?")
 NOTE = re.compile(r" +(failed|cause): (.+)")
 CAUSE = re.compile(r"([^\s:]+): \S+ \S.*")
-BUILDS = ("build/asan/sim", "build/mutants/sim")
+BUILDS = ("build/asan/sim", "build/cov/sim", "build/mutants/sim")
 ROUND_SEEDS = 1_000_000  # lie between a range and its next copy
 
 
@@ -26,8 +27,8 @@ class Entry:
     runs: str | None
     notes: dict[str, str] = field(default_factory=dict)
 
-    def command(self, program: str = "", shift: int = 0) -> str:
-        return f"{program or self.program}{self.options} --seed {self.seed + shift}" + (f" --runs {self.runs}" if self.runs else "")
+    def command(self, shift: int = 0) -> str:
+        return f"{self.program}{self.options} --seed {self.seed + shift}" + (f" --runs {self.runs}" if self.runs else "")
 
     def find_flaw(self) -> str:
         """Returns why this entry makes the gate red whatever its seeds do, or nothing."""
@@ -37,7 +38,7 @@ class Entry:
             cause = CAUSE.fullmatch(self.notes["cause"])
             if not cause or not (ROOT / cause[1]).is_file():
                 return "write `cause: FILE: WHAT WAS WRONG`, with the file that was repaired. It is no cause that a seed passes now"
-        return "" if self.program in BUILDS else f"the gate builds only {' and '.join(BUILDS)}"
+        return "" if self.program in BUILDS else f"the gate builds only {', '.join(BUILDS)}"
 
 
 def read_entries(path: Path) -> list[Entry]:
@@ -54,9 +55,9 @@ def read_entries(path: Path) -> list[Entry]:
     return entries
 
 
-def list_gate(entries: list[Entry], times: int) -> list[str]:
+def list_gate(entries: list[Entry], program: str, times: int) -> list[str]:
     """An unexplained seed is left out, since it may hang. check() fails for it."""
-    sound = [entry for entry in entries if not entry.find_flaw()]
+    sound = [entry for entry in entries if entry.program == program and not entry.find_flaw()]
     return [entry.command(shift=i * ROUND_SEEDS) for entry in sound for i in range(times if entry.runs else 1)]
 
 
@@ -72,18 +73,16 @@ def main() -> int:
     parser.add_argument("--file", type=Path, default=Path(__file__).with_suffix(".txt"))
     verbs = parser.add_subparsers(dest="verb", required=True)
     verbs.add_parser("check", help="report in TAP whether each failure is explained")
-    verbs.add_parser("gate", help="print the gate's commands").add_argument("times", type=int, help="how many copies of each range")
-    verbs.add_parser("coverage", help="print the ranges without sanitizers, for build/cov")
+    gate = verbs.add_parser("gate", help="print the gate's commands for one program, each as a quoted word")
+    gate.add_argument("program", choices=BUILDS)
+    gate.add_argument("times", type=int, help="how many copies of each range")
     options = parser.parse_args()
     entries = read_entries(options.file)
     if options.verb == "check":
         return check(entries)
-    if options.verb == "coverage":
-        print(*(entry.command("build/cov/sim") for entry in entries if entry.runs and entry.program == "build/mutants/sim"), sep="\n")
-        return 0
     if options.times < 1:
         parser.error("the gate needs at least one copy of each range")
-    print(*list_gate(entries, options.times), sep="\n")
+    print(*map(shlex.quote, list_gate(entries, options.program, options.times)), sep="\n")
     return 0
 
 

@@ -103,7 +103,7 @@ def test_other_searches(path: Path) -> None:
 
 
 def test_explanations(path: Path) -> None:
-    ranged, single = "build/asan/sim logs --seed 1 --runs 5", "build/mutants/sim all --seed 7"
+    ranged, single = "build/mutants/sim logs --seed 1 --runs 5", "build/mutants/sim all --seed 7"
     failed = f"{ranged}\n{single}\n  failed: at abc1234, Q-LOST: planted\n"
     for name, text in {
         "a seed without a cause": f"{single}\n",
@@ -116,10 +116,11 @@ def test_explanations(path: Path) -> None:
     path.write_text(f"{failed}  cause: broker/main.c: It lost a record.\n")
     expect("an explained failure is green", f"{SEEDS} --file {path} check", 0, f"^ok - {single}")
     more = ranged.replace("--seed 1", "--seed 1000001")
-    expect("it joins the gate, and only ranges are multiplied", f"{SEEDS} --file {path} gate 2", 0, rf"\A{ranged}\n{more}\n{single}\n\Z")
+    listed = rf"\A'{ranged}'\n'{more}'\n'{single}'\n\Z"
+    expect("it joins the gate, and only ranges are multiplied", f"{SEEDS} --file {path} gate build/mutants/sim 2", 0, listed)
     path.write_text(f"{single} --only kill\n")
-    expect("a line that cannot be read is an error", f"{SEEDS} --file {path} gate 1", 1, ":1: expected")
-    expect("the gate's own file can be read", f"{SEEDS} gate 1", 0, "^build/asan/sim ")
+    expect("a line that cannot be read is an error", f"{SEEDS} --file {path} gate build/asan/sim 1", 1, ":1: expected")
+    expect("the gate's own file can be read", f"{SEEDS} gate build/asan/sim 1", 0, "^'build/asan/sim ")
 
 
 def test_too_little() -> None:

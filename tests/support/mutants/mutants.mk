@@ -1,11 +1,14 @@
 # Planted bugs (common/mutant.h). table.txt says where each is hunted.
-CHECK_RUN += tests/support/mutants/table.py
 # Builds with the mutants and all invariants, at -O1 and without sanitizers.
 MAKE_MUTANTS = $(MAKE) --no-print-directory MODE=mutants CFLAGS='-DSKIFF_MUTANTS -g1'
 HUNT = tests/support/mutants/hunt.py$(if $(MUTANT), --mutant $(MUTANT))
+mutants-build:
+	@$(MAKE_MUTANTS) sim $(GATE_NODE_TESTS) $$($(HUNT) --list targets)
+ON_MUTANTS = $(call after,mutants-build)
+LONG_mutants = $(ON_MUTANTS) $(patsubst %,'$(HUNT) %',$(shell $(HUNT) --list hunters))
 
 # The scripts among the hunters use the tools of the release build.
-mutants: ## long: hunt each planted bug (MUTANT=NAME: only that one)
+mutants: ## hunt each planted bug (MUTANT=NAME: only that one)
 # mutants-hints also writes the seed or test that caught each into table.txt.
 mutants mutants-hints:
 	@deploy/deps.sh tests
@@ -13,4 +16,4 @@ mutants mutants-hints:
 	  if [[ $$targets == */skiff* ]]; then $(MAKE) --no-print-directory MODE=release all; fi
 	@programs=(); for hunter in $$($(HUNT) --list hunters); do programs+=("$(HUNT)$(if $(filter %-hints,$@), --renew) $$hunter"); done; \
 	  tests/run.py --name mutants -t 7200 -o build/mutants-output $(if $(MUTANT),,tests/support/mutants/table.py) "$${programs[@]}"
-.PHONY: mutants mutants-hints
+.PHONY: mutants-build mutants mutants-hints

@@ -38,10 +38,10 @@ class Program:
     variables: dict[str, str]
     command: list[str]
     kind: Kind
-    needs: "Program | None" = None
+    needs: Program | None = None
 
     @staticmethod
-    def parse(text: str, needs: "Program | None" = None) -> "Program":
+    def parse(text: str, needs: Program | None = None) -> Program:
         words, variables = shlex.split(text), {}
         while len(words) > 1 and ASSIGNMENT.match(words[0]):
             name, _, value = words.pop(0).partition("=")
@@ -49,8 +49,12 @@ class Program:
         return Program(" ".join(text.split()), variables, words, kind_of(Path(words[0])), needs)
 
     @staticmethod
-    def parse_build(text: str) -> "Program":
+    def parse_build(text: str) -> Program:
         return Program(" ".join(text.split()), {}, shlex.split(text), Kind.BUILD)
+
+    @property
+    def slots(self) -> int:
+        return int(self.variables.get("TEST_SLOTS", 1))
 
     @property
     def file_name(self) -> str:
@@ -60,3 +64,13 @@ class Program:
     def folder_suffix(self) -> str:
         """Keeps apart the folders of scripts with one name, and of one script with other arguments."""
         return f"-{zlib.crc32(self.text.encode()) & 0xFFFFFF:06x}"
+
+
+def parse_programs(words: list[str], needs: Program | None = None) -> list[Program]:
+    programs, shared = [], []
+    for word in words:
+        if all(ASSIGNMENT.match(part) for part in shlex.split(word)):
+            shared.append(word)
+        else:
+            programs.append(Program.parse(" ".join([*shared, word]), needs))
+    return programs

@@ -7,7 +7,6 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import NamedTuple
 
-from support.runner.journal import Result
 from support.runner.program import Kind, Program
 from support.runner.supervise import Outcome
 from support.runner.times import Seconds
@@ -105,25 +104,22 @@ class Report:
             fnmatchcase(program.command[0], allowed.programs) and allowed.text in skip for allowed in self.allowed_skips
         )
 
-    def count(self, result: Result) -> None:
-        self.passed += result.passed
-        self.failed += result.failed
-        self.skipped += result.skipped
-        if result.failed:
-            self.failed_programs[result.program] = result.failure
-
-    def add(self, program: Program, outcome: Outcome) -> Result:
+    def add(self, program: Program, outcome: Outcome) -> bool:
+        """Returns whether the program has passed."""
         tap = read_tap(read_lines(outcome.tap))
         if complaint := find_complaint(program, outcome, tap):
             tap.failures.append(f"not ok - {program.text}: {complaint}")
         tap.failures += [f"not ok - tests/skips.txt does not allow this skip: {s}" for s in tap.skips if not self.is_allowed(program, s)]
         tap.skips = [skip for skip in tap.skips if self.is_allowed(program, skip)]
-        result = Result(program.text, tap.passed, len(tap.failures), len(tap.skips), describe_failure(outcome, tap) if tap.failures else [])
-        self.count(result)
-        if not tap.failures:
+        self.passed += tap.passed
+        self.failed += len(tap.failures)
+        self.skipped += len(tap.skips)
+        if tap.failures:
+            self.failed_programs[program.text] = describe_failure(outcome, tap)
+        else:
             self.times[program.text] = outcome.seconds
         print_result(program, outcome, tap)
-        return result
+        return not tap.failures
 
     def finish(self, name: str | None, seconds: float) -> int:
         for text, lines in self.failed_programs.items():

@@ -3,7 +3,6 @@
 import math
 import multiprocessing
 import os
-import time
 from collections.abc import Callable
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
@@ -41,24 +40,19 @@ def may_start(program: Program, waiting: list[Program], running: list[Program], 
         return Kind.BUILD not in kinds
     if program.kind is Kind.COMPUTES:
         return kinds.count(Kind.COMPUTES) < slots.computing
-    return kinds.count(Kind.WAITS) < slots.waiting
+    taken = sum(other.slots for other in running if other.kind is Kind.WAITS)
+    return taken == 0 or taken + program.slots <= slots.waiting
 
 
-def run_all(
-    programs: list[Program], slots: Slots, limit: int, deadline: float, output: Path, on_end: Callable[[Program, Outcome], bool]
-) -> list[Program]:
-    """Starts the programs in their order. `on_end` returns whether one has passed. What needs a failed build does not run, and fails.
-
-    After the deadline, in seconds since 1970, no program starts; those that are left are returned. The first ones start in any case, so
-    that each run gets somewhere.
-    """
-    waiting, is_late = list(programs), False
+def run_all(programs: list[Program], slots: Slots, limit: int, output: Path, on_end: Callable[[Program, Outcome], bool]) -> None:
+    """Starts the programs in their order. `on_end` returns whether one has passed. What needs a failed build does not run, and fails."""
+    waiting = list(programs)
     running: dict[Connection, tuple[Program, BaseProcess]] = {}
     context = multiprocessing.get_context("fork")
     try:
-        while running or (waiting and not is_late):
+        while running or waiting:
             for program in list(waiting):
-                if not is_late and may_start(program, waiting, [other for other, _ in running.values()], slots):
+                if may_start(program, waiting, [other for other, _ in running.values()], slots):
                     waiting.remove(program)
                     receiver, sender = context.Pipe(duplex=False)
                     supervisor = context.Process(target=supervise, args=(program, limit, output, sender))
@@ -73,13 +67,11 @@ def run_all(
                     for dependent in [other for other in waiting if other.needs is program]:
                         waiting.remove(dependent)
                         on_end(dependent, outcome_without_run("not run, since its build failed"))
-            is_late = time.time() >= deadline
     finally:
         for _, process in running.values():
             process.terminate()
         for _, process in running.values():
             process.join()
-    return waiting
 
 
 def outcome_without_run(trouble: str) -> Outcome:

@@ -65,7 +65,7 @@ matches "a line without a reason is refused" 'skips:1: expected .*status 1' "$(I
 : >skips
 # These stand-ins are functions, because the runner puts the folder of Python, which may have the real programs, first in PATH.
 strace() { [[ ${CAN_TRACE-} ]] || { echo "not permitted" >&2; return 1; }; }
-make() { echo "make $*, without: $MISSING_FEATURES"; }
+make() { echo "make $*, without: $MISSING_FEATURES" && [[ ${*: -1} != "${FAILS-}" ]]; }
 export -f strace make
 program tracing ". '$root/tests/support/features.sh'" 'require_features ptrace' 'echo ok'
 same "a test runs where its feature is" "1 passed, 0 failed, 0 skipped, status 0" "$(CAN_TRACE=1 IN_CI=true verdict ./tracing)"
@@ -81,14 +81,10 @@ cp "$root/.ci/run" project/.ci
 cp "$root"/tests/support/{features.py,cgroup.sh} project/tests/support
 program project/deploy/deps.sh 'exit "${DEPS_STATUS-0}"'
 ci() { "$1/.ci/run" 2>&1 | paste -sd '|'; echo "status ${PIPESTATUS[0]}"; } # CHECKOUT
-matches "a source archive gets one line" '^ci: this is not a git clone[^|]*status 1$' "$(ci project)"
-must "a project with two commits" env GIT_CONFIG_GLOBAL=/dev/null bash -ec 'cd project; git init -q; git add .
-  for n in 1 2; do git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m $n; done
-  git clone -q --depth 1 "file://$PWD" ../shallow'
-matches "a shallow clone gets one line" '^ci: this is a shallow clone[^|]*git fetch --unshallow[^|]*status 1$' "$(ci shallow)"
 matches "a missing tool ends the run before the build" '^.status 1$' "$(DEPS_STATUS=1 ci project)"
 matches "a missing feature gets a line, and its name reaches the tests" \
   'skipped, because this machine lacks ptrace: it needs [^|]*\(not permitted\)\|.*check, without: [^|]*ptrace.*status 0' "$(ci project)"
+matches "the tests run after a linter has failed, and the run fails" 'lint, without.*check, without.*status 1$' "$(FAILS=lint ci project)"
 check "a feature that the machine has gets neither" lacks ptrace env CAN_TRACE=1 project/.ci/run
 unset -f strace make
 
@@ -104,6 +100,30 @@ must "one at a time" run --cores 1 --scripts-per-core 1 ./timed ./short ./long
 same "the longest goes first, and one that runs alone last" "long short timed" "$(xargs <order)"
 same "a program waits for its build" "2 passed, 0 failed, 0 skipped, status 0" "$(verdict --after 'cp good built' ./built)"
 same "and fails with it" "0 passed, 2 failed, 0 skipped, status 1" "$(verdict --after false ./good)"
+program counting 'echo >>builds'
+must "two lists need one build" run --after ./counting ./good --after ./counting WORD=c './good b'
+same "which runs once" 1 "$(wc -l <builds)"
+check "a list's variable reaches its programs" grep -x 'ok 2 - b c' output.d/WORD=c_._good_b.log
+program exclusive 'mkdir running && ls / >/dev/null && rmdir running && echo ok'
+same "a script that takes all slots runs alone" "6 passed, 0 failed, 0 skipped, status 0" \
+  "$(verdict --cores 1 TEST_SLOTS=5 './exclusive '{1..6})"
+
+# ---- only the failed programs ----------------------------------------------------------------------------------------
+rm -r output.d builds
+matches "there are none before the first run" 'There is no earlier run.*status 1' "$(verdict --only-failed ./good)"
+program repairable 'test -e repaired && echo ok'
+all=(./good --after ./counting ./repairable --after 'touch other' ./short)
+same "a run goes on after a failure" "3 passed, 1 failed, 0 skipped, status 1" "$(verdict "${all[@]}")"
+must "a run of other programs" run ./long
+rm other
+same "the failed program runs again, alone" "0 passed, 1 failed, 0 skipped, status 1" "$(verdict --only-failed "${all[@]}")"
+same "with its build, and no other" "2 builds" "$(wc -l <builds) $(ls -d builds other 2>/dev/null)"
+touch repaired
+same "until it passes" "1 passed, 0 failed, 0 skipped, status 0" "$(verdict --only-failed "${all[@]}")"
+same "and then none is left" "No program has failed., status 0" "$(verdict --only-failed "${all[@]}")"
+program interrupting 'read -r _ _ _ runner _ <"/proc/$PPID/stat"' 'kill -TERM "$runner"' 'exec tail -f /dev/null'
+same "a run is interrupted" "interrupted, status 130" "$(verdict --cores 1 --scripts-per-core 1 ./interrupting ./good)"
+same "what had not ended counts as failed" "./good ./interrupting" "$(xargs <output.d/failed)"
 
 # ---- cleaning up -----------------------------------------------------------------------------------------------------
 tail -f /dev/null &

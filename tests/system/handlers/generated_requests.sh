@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Requests generated from the schemas, legal and not: each answer has the right form, and the node outlives them all. The seed is
-# the same in every run; `make compat` asks all of them, beside Apache Kafka.
+# the same in every run; `make long-compat` asks all of them, beside Apache Kafka.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
