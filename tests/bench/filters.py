@@ -12,7 +12,8 @@ import subprocess
 import sys
 import time
 
-from rig import SERVER, Node, finish, write
+from node_process import Node
+from rig import SERVER, finish, write
 
 COUNT = int(sys.argv[1]) if sys.argv[1:] else 1_000_000
 ROUNDS = int(os.environ.get("ROUNDS", "3"))

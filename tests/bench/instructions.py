@@ -21,7 +21,9 @@ import time
 import kmsg
 import wire_cases
 from caller import Caller
-from rig import SERVER, Node, check, eventually, finish, read, require_programs, skip_all, write
+from cluster import Cluster
+from node_process import Node
+from rig import SERVER, check, eventually, finish, read, require_programs, skip_all, write
 from wire_peer import ROOT, SCHEMA, Peer, header
 
 require_programs("valgrind")
@@ -42,12 +44,7 @@ os.chmod(COUNTED, 0o755)
 
 def start(count):
     nodes = [Node(f"node{i}-of-{count}", {"PLAINTEXT": "PLAINTEXT"}, {"log.flush.policy": "os"}, server=COUNTED, node_id=i) for i in range(count)]
-    for node in nodes:
-        node.settings["controller.quorum.voters"] = f"0@{nodes[0].address('CONTROLLER')}"
-        if node is not nodes[0]:
-            node.settings.update({"process.roles": "broker", "listeners": f"PLAINTEXT://{node.address('PLAINTEXT')}"})
-        node.launch()
-    return [node.await_start() for node in nodes]
+    return Cluster.of(nodes, voters=1).start().nodes
 
 
 def tell_callgrind(nodes, command):

@@ -1,4 +1,4 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """What a link costs beside a follower and MirrorMaker 2, its lag, and the time of a promotion.
 
   tests/bench/link.py [cpu|lag|promotion]...
@@ -17,7 +17,8 @@ from collections.abc import Callable
 import kmsg
 import wire_cases
 from apache_kafka import require_clients
-from clusters import Cluster, split_batches
+from cluster import Cluster
+from cluster_requests import split_batches
 from rig import RELEASE_BUILD, ROOT, eventually, finish, read, write
 from wire_peer import SCHEMA, header
 

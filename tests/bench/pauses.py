@@ -12,14 +12,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import TOOL, eventually, finish
-from unhealthy import FAULTS, Cluster
+from unhealthy import FAULTS, Health
 
 LIMIT_S = 40  # a pause that does not end counts as this
 
 
 def measure(fault: str, is_controller: bool) -> dict[str, float]:
     def await_record(led_by: int) -> float:
-        eventually(lambda: cluster.takes_record(led_by, other, 0.1), LIMIT_S)
+        eventually(lambda: health.takes_record(led_by, other, 0.1), LIMIT_S)
         return (time.monotonic() - began) * 1000
 
     def await_producer() -> float:
@@ -30,17 +30,18 @@ def measure(fault: str, is_controller: bool) -> dict[str, float]:
             found = None
         return float(found[1]) if found else LIMIT_S * 1000
 
-    cluster = Cluster(f"{fault}-{is_controller}", {})
+    health = Health(f"{fault}-{is_controller}", {})
+    cluster = health.cluster
     sick = (cluster.controller() + (not is_controller)) % 3
     other = (sick + 1) % 3
-    command = [TOOL, "producer-perf-test", "--bootstrap-server", cluster.bootstrap, "--topic", f"led-by-{sick}", "--num-records", "300",
+    command = [TOOL, "producer-perf-test", "--bootstrap-server", cluster.address, "--topic", f"led-by-{sick}", "--num-records", "300",
                "--record-size", "100", "--throughput", "50", "--command-property", "acks=all"]
     if fault in ("stop", "write"):  # the node cannot even close a connection
         command += ["--command-property", "request.timeout.ms=1500", "--command-property", "socket.timeout.ms=1500"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as producer, ThreadPoolExecutor(3) as pool:
         time.sleep(3)  # half of the producer's run
         began = time.monotonic()
-        cluster.afflict(sick, fault)
+        health.afflict(sick, fault)
         pauses = {"leader": pool.submit(await_record, sick)}
         if fault != "clock":  # which refuses records, and delays none
             pauses |= {"follower": pool.submit(await_record, other), "producer": pool.submit(await_producer)}

@@ -14,7 +14,8 @@ import time
 
 from apache_kafka import KAFKA_NODE, why_no_kafka
 from caller import Caller, tls_context
-from rig import SERVER, TOOL, Node, certificate, finish, properties, read, tool
+from node_process import Node
+from rig import SERVER, TOOL, certificate, finish, properties, read, tool
 
 DEFAULTS = ["3", "1000", "skiff-fsync,skiff-os,kafka"]
 ARGUMENTS = sys.argv[1:] + DEFAULTS[len(sys.argv) - 1:]

@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 import wire_cases as w
 from apache_kafka import require_kafka
-from rig import SERVER, Node, check, eventually, finish, matches, same, tool
+from node_process import Node
+from rig import SERVER, check, eventually, finish, matches, same, tool
 from wire_peer import Peer, error_codes
 
 IS_KAFKA = sys.argv[1:] == ["kafka"]

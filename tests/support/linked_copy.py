@@ -1,5 +1,6 @@
 """For tests of logins: a link has all those of the tools."""
-from rig import Node, check, eventually, tool
+from node_process import Node
+from rig import check, eventually, tool
 
 
 def check_link_login(name, source, config, topic):

@@ -1,4 +1,4 @@
-"""Nodes, certificates and TAP for tests in Python.
+"""What a test in Python runs in: its folder and programs, TAP, skips, waiting, ports and certificates. cluster.py has the nodes.
 
 A test is a program that is started in the root of the checkout. Its first line names the folders from which it imports. Importing this
 module moves it to a work folder of its own, build/integration/NAME, which stays unless the test reaches finish() without a failure.
@@ -9,8 +9,7 @@ module moves it to a work folder of its own, build/integration/NAME, which stays
     TEST_WORK      a work folder that the calling script has made, and will remove
 """
 import atexit
-import glob
-import json
+import contextlib
 import os
 import re
 import shutil
@@ -33,6 +32,7 @@ TOOL = f"{RELEASE_BUILD}/skiff" if BUILD == "asan" else f"{ROOT}/build/{BUILD}/s
 CALLERS_WORK = os.environ.pop("TEST_WORK", None)
 WORK = CALLERS_WORK or f"{ROOT}/build/integration/{TEST}{os.environ.get('TEST_SUFFIX', '')}"
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.01, 0.25
 failures = []
 has_passed = False
 
@@ -119,17 +119,20 @@ _begin()
 
 
 def eventually(is_so, seconds=60):
-    """What `is_so` returns when it is true, or None when the time is over."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        try:
-            result = is_so()
-            if result:
+    """What `is_so` returns when it is true, or None when the time is over. An OSError counts as false.
+
+    Many tests wait side by side, and a try may start a process. So the pauses grow with the wait, and with the time that a try takes.
+    """
+    began = time.monotonic()
+    while True:
+        tried = time.monotonic()
+        with contextlib.suppress(OSError):
+            if result := is_so():
                 return result
-        except OSError:
-            pass
-        time.sleep(0.02)
-    return None
+        if tried > began + seconds:
+            return None
+        now = time.monotonic()
+        time.sleep(min(LONGEST_PAUSE_S, max(SHORTEST_PAUSE_S, (now - began) / 4, 2 * (now - tried))))
 
 
 def write(path, content):
@@ -182,89 +185,3 @@ def reserve_port():
     holder.bind(("127.0.0.1", 0))
     reservations.append(holder)
     return holder.getsockname()[1]
-
-
-class Node:
-    """A broker and controller. `protocols` has the security protocol of each listener; the first is that of the brokers."""
-
-    host = "127.0.0.1"
-    launcher = ()  # a command that executes the server, such as nsenter
-    flags = ()  # of the server
-
-    def __init__(self, name, protocols, settings, server=SERVER, node_id=1):
-        self.name, self.server, self.process = name, server, None
-        protocols = {**protocols, "CONTROLLER": protocols.get("CONTROLLER", "PLAINTEXT")}
-        self.ports = {listener: reserve_port() for listener in protocols}
-        self.settings = {
-            "node.id": node_id, "process.roles": "broker,controller", "log.dirs": os.path.abspath(name + ".data"),
-            "controller.quorum.voters": f"{node_id}@{self.address('CONTROLLER')}", "controller.listener.names": "CONTROLLER",
-            "listeners": ",".join(f"{listener}://{self.address(listener)}" for listener in protocols),
-            "listener.security.protocol.map": ",".join(f"{listener}:{protocol}" for listener, protocol in protocols.items()),
-            "inter.broker.listener.name": next(iter(protocols)), "group.initial.rebalance.delay.ms": 0,
-            "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.replication.factor": 1,
-            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,
-            "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1, **settings}
-        atexit.register(self.abandon)
-
-    def address(self, listener):
-        return f"{self.host}:{self.ports[listener]}"
-
-    def config(self, **changes):
-        return properties(self.name + ".properties", {**self.settings, **changes})
-
-    def launch(self, **environment):
-        self.log_start = len(self.log()) if self.process else 0
-        with open(self.name + ".log", "ab") as log:
-            self.process = subprocess.Popen([*self.launcher, self.server, "server", "--config", self.config(), *self.flags],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**os.environ, "KAFKA_LOG_LEVEL": "info", **environment})
-        return self
-
-    def await_start(self):
-        def has_started():
-            return "Kafka Server started" in self.log()[self.log_start:]
-        eventually(lambda: has_started() or self.process.poll() is not None, 180)
-        if not has_started():
-            check(f"node {self.name} starts", False)
-            finish()
-        return self
-
-    def start(self, **environment):
-        return self.launch(**environment).await_start()
-
-    def log(self):
-        return read(self.name + ".log")
-
-    def _is_starting(self):
-        """Until a node has recovered its logs, it does not handle SIGTERM, which then ends it at once."""
-        if self.process.poll() is not None:
-            return False
-        caught = read(f"/proc/{self.process.pid}/status").partition("SigCgt:")[2].split()[0]
-        return not int(caught, 16) >> (signal.SIGTERM - 1) & 1
-
-    def stop(self):
-        """A sanitizer's finding, such as a leak, changes the status."""
-        eventually(lambda: self.server != SERVER or self.launcher or not self._is_starting())
-        self.process.send_signal(signal.SIGTERM)
-        if self.process.wait(120) != 0 and self.server == SERVER:
-            check(f"node {self.name} ends with status 0", False, self.log()[-6000:])
-
-    def abandon(self):
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
-        if self.process and (failures or hasattr(sys, "last_value")):
-            print(f"--- the end of {self.name}.log\n{self.log()[-3000:]}")
-
-    def takes_snapshot(self, create_topic):
-        """Creates topics until all that is in the metadata now is in a snapshot."""
-        def snapshots():
-            return set(glob.glob(self.name + ".data/**/controller/*.snapshot", recursive=True))
-        for _ in range(2):
-            before = snapshots()
-            if not eventually(lambda b=before: create_topic(f"filler-{time.monotonic_ns()}") and snapshots() - b):
-                return False
-        return True
-
-    def audit(self):
-        return [json.loads(line) for line in read(self.settings["audit.log.file"]).splitlines()]

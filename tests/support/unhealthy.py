@@ -12,45 +12,50 @@ import time
 from typing import Any
 
 from caller import Caller
-from rig import TOOL, Node, eventually, reserve_port, tool, write
+from cluster import Cluster
+from node_process import Node
+from rig import RELEASE_BUILD, eventually, write
 from wire_cases import batch
 
 DISK_FAULTS = {"flush": "fdatasync -1 .data/", "write": "pwritev -1 .data/"}
 PROXY_FAULTS = ("proxy", "inbound", "outbound")
 FAULTS = ("stop", *DISK_FAULTS, *PROXY_FAULTS, "clock")
 IDS = range(3)
+PROTOCOLS = {"INTERNAL": "PLAINTEXT", "CLIENT": "PLAINTEXT"}
 
 
-def launch(node: Node) -> Node:
-    return node.launch(LD_PRELOAD=os.path.dirname(TOOL) + "/disk-fault.so", SKIFF_FAULT=os.path.abspath(node.name + ".fault"),
-                       SKIFF_CLOCK=os.path.abspath(node.name + ".clock"))
+def preload_faults(node: Node) -> Node:
+    path = os.path.abspath(node.name)
+    node.environment |= {"LD_PRELOAD": f"{RELEASE_BUILD}/disk-fault.so", "SKIFF_FAULT": path + ".fault", "SKIFF_CLOCK": path + ".clock"}
+    return node
 
 
-class Cluster:
+class Health:
+    """Starts `cluster`, makes its nodes sick, and asks single nodes what they see."""
+
     def __init__(self, name: str, settings: dict[str, Any], has_proxies: bool = True, has_spare_disks: bool = False) -> None:
         """A spare disk has the metadata and some of the partitions, and no fault strikes it."""
-        protocols = {"INTERNAL": "PLAINTEXT", "CLIENT": "PLAINTEXT"}
-        self.nodes = [Node(f"{name}-{i}", protocols, {"min.insync.replicas": 2, **settings}, node_id=i) for i in IDS]
+        self.cluster = Cluster(name + "-", 3, {"min.insync.replicas": 2, **settings}, protocols=PROTOCOLS, listener="CLIENT")
+        self.nodes = self.cluster.nodes
         self.passes = {(source, target): threading.Event() for source in IDS for target in IDS}
-        self.http = [f"127.0.0.1:{reserve_port()}" for _ in IDS]
         self.heal()
-        addresses = [{listener: self.add_proxy(i, port) if has_proxies and listener != "CLIENT" else node.address(listener)
-                      for listener, port in node.ports.items()} for i, node in enumerate(self.nodes)]
-        for i, node in enumerate(self.nodes):
-            node.settings |= {"advertised.listeners": ",".join(f"{listener}://{at}" for listener, at in addresses[i].items()),
-                              "controller.quorum.voters": ",".join(f"{j}@{addresses[j]['CONTROLLER']}" for j in IDS),
-                              "admin.http.listener": self.http[i]}
+        if has_proxies:
+            self.advertise_proxies()
+        for node in map(preload_faults, self.nodes):
             if has_spare_disks:
                 node.settings["log.dirs"] = f"{os.path.abspath(node.name)}.spare,{node.settings['log.dirs']}"
-            launch(node)
-        self.bootstrap = ",".join(node.await_start().address("CLIENT") for node in self.nodes)
+        self.cluster.start()
         for i in IDS:
-            self.create_topic(f"led-by-{i}", *((i + step) % 3 for step in IDS))
+            self.cluster.create_on(f"led-by-{i}", *((i + step) % 3 for step in IDS))
         assert eventually(self.is_whole)
 
-    def create_topic(self, name: str, *replicas: int) -> None:
-        words = ("--create", "--if-not-exists", "--topic", name, "--replica-assignment", ":".join(map(str, replicas)))
-        assert eventually(lambda: tool("topics", "--bootstrap-server", self.bootstrap, *words)[0] == 0), f"{name} cannot be created"
+    def advertise_proxies(self) -> None:
+        controllers = [self.add_proxy(i, node.ports["CONTROLLER"]) for i, node in enumerate(self.nodes)]
+        for i, node in enumerate(self.nodes):
+            internal = self.add_proxy(i, node.ports["INTERNAL"])
+            addresses = {"INTERNAL": internal, "CLIENT": node.address("CLIENT"), "CONTROLLER": controllers[i]}
+            node.settings |= {"advertised.listeners": ",".join(f"{listener}://{at}" for listener, at in addresses.items()),
+                              "controller.quorum.voters": ",".join(f"{j}@{controllers[j]}" for j in IDS)}
 
     def add_proxy(self, target: int, port: int) -> str:
         def copy(data: bytes, source: socket.socket, sink: socket.socket, passes: threading.Event) -> None:
@@ -125,14 +130,3 @@ class Cluster:
 
     def is_whole(self) -> bool:
         return all((state := self.partition(i, i))["LeaderId"] == i and len(state["IsrNodes"]) == 3 for i in IDS)
-
-    def logs(self) -> str:
-        return "".join(node.log() for node in self.nodes)
-
-    def controller(self) -> int:
-        return max((int(term), int(node)) for node, term in re.findall(r"node (\d) is the active controller, term (\d+)", self.logs()))[1]
-
-    def kill(self) -> None:
-        for node in self.nodes:
-            node.process.kill()
-            node.process.wait()

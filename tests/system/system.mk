@@ -4,7 +4,8 @@ system = $(foreach name,$1,$(or $(filter $(SYSTEM_PROGRAMS),$(sort $(wildcard $(
            $(error tests/system/$(name) is no executable script)))
 stores = $(call system,$(addprefix store/,$1))
 NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data runbook/installed \
-              released/scripts soak/soak link/life tier/any_s3 nodes/ask runbook/queries soak/samples store/faulty_s3 tables/python)
+              released/scripts soak/soak link/life tier/any_s3 nodes/ask runbook/queries soak/samples store/faulty_s3 tables/python \
+              console/screenshot)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(SYSTEM_PROGRAMS))
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \

@@ -9,8 +9,8 @@ import sys
 from pathlib import Path
 
 import results
-from cluster import Cluster, logins, node
 from rig import AUTHORIZER, WORK, certificate, check, eventually, finish, read, write
+from steering import Containers, logins, node
 
 HERE = Path(__file__).resolve().parent
 SOURCE, FILTER = Path(sys.argv[1]), sys.argv[2]
@@ -41,7 +41,7 @@ def pytest(name, *arguments, tests="", **variables):
 def franz_go():
     settings = logins("sasl_plaintext", unused="unused")
     settings |= {"default.replication.factor": 3, "min.insync.replicas": 2, "group.share.delivery.count.limit": 10}
-    cluster = Cluster(*(node(i, settings, PLAINTEXT=9092 + i, SASL_PLAINTEXT=9192 + i) for i in range(3)))
+    cluster = Containers(*(node(i, settings, PLAINTEXT=9092 + i, SASL_PLAINTEXT=9192 + i) for i in range(3)))
     cluster.add_user("franz", 256, "secret")
     login = {"KGO_TEST_SCRAM_SEEDS": "127.0.0.1:9192", "KGO_TEST_SCRAM": "franz:secret"}
     return cluster, go_test("suite", folder="pkg/kgo", KGO_SEEDS="127.0.0.1:9092", KGO_TEST_RECORDS="10000", **login)
@@ -50,7 +50,7 @@ def franz_go():
 def kafka_go():
     settings = OPEN_ACLS | logins("sasl_plaintext", adminplain="admin-secret")
     settings |= {"message.max.bytes": 200_000_000, "group.initial.rebalance.delay.ms": 3000}
-    cluster = Cluster(node(1, settings, PLAINTEXT=9092, SASL_PLAINTEXT=9093))
+    cluster = Containers(node(1, settings, PLAINTEXT=9092, SASL_PLAINTEXT=9093))
     for bits in (256, 512):
         cluster.add_user("adminscram", bits, f"admin-secret-{bits}")
     variables = {"KAFKA_VERSION": "3.7.0", "KAFKA_SKIP_NETTEST": "1"}
@@ -68,7 +68,7 @@ def sarama():
         made.settings["advertised.listeners"] = f"BROKERS://{made.address('BROKERS')},PLAINTEXT://localhost:{29090 + i}"
         nodes.append(made)
         proxies.append({"name": f"kafka{i}", "listen": f"127.0.0.1:{29090 + i}", "upstream": made.address("PLAINTEXT"), "enabled": True})
-    cluster = Cluster(*nodes)
+    cluster = Containers(*nodes)
     with open("toxiproxy.log", "w") as log:  # it ends with the namespace
         subprocess.Popen([SOURCE / "toxiproxy", "-config", write("proxies.json", json.dumps(proxies))], stdout=log, stderr=log)
     check("toxiproxy listens", eventually(lambda: socket.create_connection(("127.0.0.1", 8474))))
@@ -81,7 +81,7 @@ def aiokafka():
     settings |= {"num.partitions": 2, "super.users": "User:admin;User:ANONYMOUS", "ssl.client.auth": "required"}
     for store in ("keystore", "truststore"):
         settings |= {f"ssl.{store}.location": SOURCE / f"tests/ssl_cert/br_server.{store}.jks", f"ssl.{store}.password": "abcdefgh"}
-    cluster = Cluster(node(0, settings, PLAINTEXT=9092, SSL=9093, SASL_PLAINTEXT=9094, SASL_SSL=9095))
+    cluster = Containers(node(0, settings, PLAINTEXT=9092, SSL=9093, SASL_PLAINTEXT=9094, SASL_SSL=9095))
     files = sorted(file for file in SOURCE.glob("tests/test_*.py") if "KafkaIntegrationTestCase" in file.read_text())
     options = ("-p", "without_containers", "-W", "default", "--docker-image=none:2.13_2.8.1", "--no-pull")
     return cluster, pytest("suite", *options, *files, tests="not gssapi", AIOKAFKA_NO_EXTENSIONS="1")
@@ -93,7 +93,7 @@ def kafka_python():
     def files(*names):
         return [f"test/integration/test_{name}_integration.py" for name in names]
 
-    cluster = Cluster(node(0, OPEN_ACLS | {"num.partitions": 4, "group.min.session.timeout.ms": 1000}, PLAINTEXT=9092))
+    cluster = Containers(node(0, OPEN_ACLS | {"num.partitions": 4, "group.min.session.timeout.ms": 1000}, PLAINTEXT=9092))
     variables = {"KAFKA_VERSION": "4.3.0", "KAFKA_ROOT": str(HERE.parents[2] / "build/kafka")}
     found = pytest("suite", *files("admin", "consumer", "producer"), KAFKA_URI="kafka://localhost:9092", **variables)
     return cluster, found | pytest("logins", *files("sasl", "ssl"), **variables)
@@ -104,7 +104,7 @@ def kafkajs():
     settings |= {"default.replication.factor": 2, "num.partitions": 2, "super.users": "User:ANONYMOUS"}
     certificate("authority", "/CN=authority")
     settings |= {"ssl.keystore.type": "PEM", "ssl.keystore.location": certificate("node", "/CN=localhost", "authority")}
-    cluster = Cluster(*(node(i, settings, PLAINTEXT=9092 + 3 * i, SSL=9093 + 3 * i, SASL_SSL=9094 + 3 * i) for i in range(3)))
+    cluster = Containers(*(node(i, settings, PLAINTEXT=9092 + 3 * i, SSL=9093 + 3 * i, SASL_SSL=9094 + 3 * i) for i in range(3)))
     for bits in (256, 512):
         cluster.add_user("testscram", bits, f"testtestscram={bits}")
     cluster.admin("topics", "--create", "--topic", "test-topic-already-exists", "--replication-factor", 1)

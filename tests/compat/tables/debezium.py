@@ -10,7 +10,7 @@ import subprocess
 
 import readers
 import rig
-from services import ROOT, Cluster, Program, Stream, chance, must, same_rows
+from services import ROOT, Program, Stream, TableNode, chance, must, same_rows
 
 PLUGINS = os.environ["DEBEZIUM_PLUGINS"]
 TOPIC = "cdc.shop.items"
@@ -102,7 +102,7 @@ def change_while_the_cleaner_runs(first, assignment):
 
 os.mkdir("lake")
 eager = {"log.cleaner.backoff.ms": 200, "log.retention.check.interval.ms": 500}
-node = Cluster("node", {"iceberg.warehouse": "file://" + os.path.abspath("lake"), **eager}).start()
+node = TableNode("node", {"iceberg.warehouse": "file://" + os.path.abspath("lake"), **eager}).start()
 table = readers.Table(f"kafka.{TOPIC}", catalog=f"http://{node.admin}/iceberg")
 node.create(TOPIC, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=1000")
 start_database()

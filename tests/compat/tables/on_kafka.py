@@ -10,7 +10,7 @@ import time
 
 import readers
 import rig
-from services import PATIENCE_S, Cluster, Stream, as_records, chance, check_table, must, same_rows, send_some
+from services import PATIENCE_S, Stream, TableNode, as_records, chance, check_table, must, same_rows, send_some
 
 KILLS = 5
 LAKE = "file://" + os.path.abspath("lake")
@@ -18,7 +18,7 @@ SETTINGS = {"iceberg.warehouse": LAKE}
 
 os.mkdir("lake")
 eager = {"log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 0, "log.cleaner.backoff.ms": 200}
-kafka = Cluster("kafka", {**eager, "log.cleaner.dedupe.buffer.size": 1 << 22}, is_kafka=True).start()
+kafka = TableNode("kafka", {**eager, "log.cleaner.dedupe.buffer.size": 1 << 22}, is_kafka=True).start()
 producer = kafka.producer()
 
 

@@ -12,7 +12,7 @@ import readers
 import rig
 from fronts import CatalogFront
 from py4j.protocol import Py4JJavaError
-from services import Cluster, Fixture, as_records, must, same_rows, send_some
+from services import Fixture, TableNode, as_records, must, same_rows, send_some
 
 MERGED_APPENDS = 16  # Skiff merges the files of so many commits
 DELETED_KEYS = ("0-1", "1-2", "2-3")
@@ -21,7 +21,7 @@ os.mkdir("lake")
 LAKE = "file://" + os.path.abspath("lake")
 fixture = Fixture(LAKE)
 front = CatalogFront(fixture)
-node = Cluster("node").start()
+node = TableNode("node").start()
 producer = node.producer()
 catalog = readers.spark_catalog(front.uri)
 

@@ -10,7 +10,7 @@ import signal
 import readers
 import rig
 from fronts import CatalogFront
-from services import Cluster, Fixture, as_records, chance, check_table, must, same_rows, send_some, stream_records
+from services import Fixture, TableNode, as_records, chance, check_table, must, same_rows, send_some, stream_records
 
 KILLS = 6
 LAKE = "file://" + os.path.abspath("lake")
@@ -19,7 +19,7 @@ os.mkdir("lake")
 fixture = Fixture("file://" + os.path.abspath("elsewhere"))
 front = CatalogFront(fixture)
 settings = {"iceberg.catalog.uri": front.uri, "iceberg.warehouse": LAKE}
-node = Cluster("node", settings).start()
+node = TableNode("node", settings).start()
 producer = node.producer()
 
 

@@ -14,7 +14,7 @@ import readers
 import rig
 from botocore.credentials import Credentials
 from fronts import CatalogFront, SignatureFront, StoreFront, TokenFront
-from services import REGION, Cluster, Fixture, SeaweedFS, as_records, check_table, must, same_rows, send_some, stream_records
+from services import REGION, Fixture, SeaweedFS, TableNode, as_records, check_table, must, same_rows, send_some, stream_records
 
 SECRET = re.compile(r"secret[-&%/]")
 LIFETIME_S = 10
@@ -22,7 +22,7 @@ LIFETIME_S = 10
 weed = SeaweedFS()
 store = StoreFront(weed)
 fixture = Fixture("s3://lake/catalog", weed)
-source = Cluster("source").start()
+source = TableNode("source").start()
 producer = source.producer()
 topics = (f"t{number}" for number in itertools.count())
 source.create("refused")
@@ -141,7 +141,7 @@ def test_worker():
     vend_in(front, "storage-credentials", LIFETIME_S)
     settings = {**front.client_settings(), "iceberg.catalog.uri": front.uri.replace("127.0.0.1", "localhost")}
     refused("a certificate of an unknown authority", "AWS_CA_BUNDLE", settings)
-    node = Cluster("node", settings).start(AWS_CA_BUNDLE=os.path.abspath("authority.crt"))
+    node = TableNode("node", settings).start(AWS_CA_BUNDLE=os.path.abspath("authority.crt"))
     node.create("orders")
     node.begin_table("orders")
     store.seen.clear()

@@ -13,7 +13,7 @@ import subprocess
 import readers
 import rig
 from fronts import StoreFront
-from services import REGION, Cluster, SeaweedFS, check_table, http, must, send_some, stream_records
+from services import REGION, SeaweedFS, TableNode, check_table, http, must, send_some, stream_records
 
 rig.certificate("authority", "/CN=authority")
 rig.certificate("store", "/CN=store", "authority", "DNS:localhost")
@@ -30,7 +30,7 @@ def served_operations(node, topic):
 
 
 def start_with_table(name, settings, **environment):
-    node = Cluster(name, {"iceberg.warehouse": f"s3://lake/env={name}", **settings}).start(**environment)
+    node = TableNode(name, {"iceberg.warehouse": f"s3://lake/env={name}", **settings}).start(**environment)
     node.create("orders")
     send_some(node.producer(), "orders", name)
     node.begin_table("orders")
@@ -95,7 +95,7 @@ def test_name_from_the_system():
 
 
 def test_stores_that_do_not_fit():
-    node = Cluster("source").start()
+    node = TableNode("source").start()
     node.create("orders")
     send_some(node.producer(), "orders", "some")
     cases = {

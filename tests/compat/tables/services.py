@@ -10,7 +10,6 @@ import random
 import subprocess
 import sys
 import threading
-import time
 import urllib.error
 import urllib.request
 import uuid
@@ -19,9 +18,11 @@ from pathlib import Path
 import confluent_kafka as kafka
 import readers
 import rig
+from apache_kafka import KAFKA_NODE
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
+from node_process import Node
 
 ROOT = Path(__file__).resolve().parents[3]
 REGION = "us-east-1"
@@ -38,14 +39,8 @@ print(f"# SEED={SEED}", flush=True)
 
 
 def must(name, is_so, shown=lambda: ""):
-    """Waits for a condition without which the rest makes no sense, and returns its value. Most tries are costly, so it rests as long as
-    each has taken."""
-
-    def try_and_rest():
-        began = time.monotonic()
-        return is_so() or time.sleep(0.1 + time.monotonic() - began)
-
-    result = rig.eventually(try_and_rest, PATIENCE_S)
+    """Waits for a condition without which the rest makes no sense, and returns its value."""
+    result = rig.eventually(is_so, PATIENCE_S)
     if not result:
         rig.check(name, False, shown())
         rig.finish()
@@ -154,16 +149,16 @@ class Fixture(Program):
         return json.loads(http(f"{self.uri}/v1/namespaces/kafka/tables/{name}")[2]).get("metadata", {})
 
 
-# ---- clusters ----
+# ---- nodes ----
 
 
-class Cluster(rig.Node):
+class TableNode(Node):
     """One node of Skiff, or of Apache Kafka."""
 
     def __init__(self, name, settings=None, is_kafka=False):
         self.admin = f"127.0.0.1:{rig.reserve_port()}"
         own = {} if is_kafka else {"admin.http.listener": self.admin, "schema.registry.listener": f"127.0.0.1:{rig.reserve_port()}"}
-        server = str(ROOT / "tests/compat/kafka-node.sh") if is_kafka else rig.SERVER
+        server = KAFKA_NODE if is_kafka else rig.SERVER
         super().__init__(name, {"PLAINTEXT": "PLAINTEXT"}, {**own, **(settings or {})}, server)
         self.bootstrap = self.address("PLAINTEXT")
 

@@ -11,6 +11,7 @@ import confluent_kafka
 import readers
 import rig
 from confluent_kafka import admin
+from node_process import Node
 from values_compare import Instant, Text
 
 DAY_MS = 86_400_000
@@ -28,7 +29,7 @@ class Lake:
         os.makedirs("lake", exist_ok=True)
         settings |= {"schema.registry.listener": self.registry, "admin.http.listener": self.http, "iceberg.warehouse": self.warehouse}
         settings |= {"log.retention.ms": -1, "log.roll.ms": 2**62, "log.message.timestamp.after.max.ms": 2**63 - 1}
-        self.node = rig.Node("node", {"PLAIN": "PLAINTEXT"}, settings | {"message.max.bytes": 2**24}).start()
+        self.node = Node("node", {"PLAIN": "PLAINTEXT"}, settings | {"message.max.bytes": 2**24}).start()
         self.address = self.node.address("PLAIN")
         self.client_settings = {"bootstrap.servers": self.address, "log_level": 2}
         self.admin = admin.AdminClient(self.client_settings)

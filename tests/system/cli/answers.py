@@ -6,8 +6,10 @@ import time
 from datetime import datetime, timedelta, timezone
 
 import secured_node
+from cluster import Cluster
 from lossy_proxy import LossyProxy
-from rig import SERVER, Node, certificate, check, eventually, finish, matches, properties, require_features, same, write
+from node_process import Node
+from rig import SERVER, certificate, check, eventually, finish, matches, properties, require_features, same, write
 from secured_node import ADMIN_PASSWORD, User
 from typed import on_terminal
 
@@ -71,12 +73,11 @@ def test_lost_responses():
     pair = [Node(f"pair{i}", {"OWN": "PLAINTEXT", "LOSSY": "PLAINTEXT"}, {}, node_id=i) for i in range(2)]
     proxies = [LossyProxy(each.ports["LOSSY"]) for each in pair]
     for each, proxy in zip(pair, proxies, strict=True):
-        each.settings["controller.quorum.voters"] = ",".join(f"{i}@{voter.address('CONTROLLER')}" for i, voter in enumerate(pair))
         each.settings["advertised.listeners"] = f"OWN://{each.address('OWN')},LOSSY://{proxy.bootstrap}"
-        each.launch()
+    Cluster.of(pair).start()
 
     def is_listed(topic):
-        return all(topic in skiff("topic", "list", "-b", each.await_start().address("OWN")) for each in pair)
+        return all(topic in skiff("topic", "list", "-b", each.address("OWN")) for each in pair)
 
     assert eventually(lambda: skiff("topic", "apply", "old", "-r", "2", "-b", pair[0].address("OWN")).startswith("0 ") and is_listed("old"))
     for key, words in (19, ("topic", "create", "new")), (37, ("topic", "alter", "old", "--partitions", "3")):

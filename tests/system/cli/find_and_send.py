@@ -8,7 +8,8 @@ import json
 import subprocess
 import sys
 
-from rig import SERVER, Node, finish, matches, same, write
+from node_process import Node
+from rig import SERVER, finish, matches, same, write
 
 COUNT = int(sys.argv[1]) if sys.argv[1:] else 4000
 FIELDS = [{"name": "id", "type": "long"}, {"name": "status", "type": "string"}, {"name": "total", "type": "int"}]

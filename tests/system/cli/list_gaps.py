@@ -1,11 +1,12 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """What the commands do about things that a list lacks: hidden by ACLs, on a node that is down, or created after the start."""
 
 import json
 import string
 import subprocess
 
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from rig import AUTHORIZER, SERVER, check, eventually, finish, jaas, matches, properties, same, tool
 
 SETTINGS = {

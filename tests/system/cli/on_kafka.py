@@ -1,8 +1,8 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """Skiff's commands on Apache Kafka, where some of what they rely on is hidden or missing."""
 
 from apache_kafka import require_kafka
-from clusters import Cluster
+from cluster import Cluster
 from rig import AUTHORIZER, finish, jaas, matches, properties, write
 from typed import run, says
 

@@ -17,7 +17,8 @@ import uuid
 
 import wire_cases as w
 from features import why_lacking
-from rig import SERVER, Node, check, finish, matches, reserve_port, same, write
+from node_process import Node
+from rig import SERVER, check, finish, matches, reserve_port, same, write
 from terminal_output import shown_by
 from wire_peer import Peer
 

@@ -9,7 +9,8 @@ import re
 import time
 
 import wire_cases
-from rig import AUTHORIZER, Node, finish, jaas, matches, properties, require_features, same, write
+from node_process import Node
+from rig import AUTHORIZER, finish, jaas, matches, properties, require_features, same, write
 from typed import column, on_terminal, run, says
 from wire_peer import Peer
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """Command line, console, metrics and doctor give the same facts: lags, transactions, few rights, a stuck link, an offline partition."""
 
 import json
@@ -10,7 +10,8 @@ from urllib.parse import urlencode
 
 import wire_cases
 from caller import Caller
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from rig import AUTHORIZER, TOOL, check, eventually, finish, jaas, matches, properties, same, tool
 
 MINUTE_MS = 60_000

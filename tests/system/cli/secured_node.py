@@ -4,7 +4,8 @@ import json
 import os
 import subprocess
 
-from rig import AUTHORIZER, SERVER, Node, certificate, jaas, properties, reserve_port
+from node_process import Node
+from rig import AUTHORIZER, SERVER, certificate, jaas, properties, reserve_port
 
 ADMIN_PASSWORD = "admin-sesame"
 TRUST = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt")}

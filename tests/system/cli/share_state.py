@@ -1,7 +1,8 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """The broker with a share group's state is down, while the group's coordinator and its partition's leader run."""
 
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import finish
 from typed import says
 

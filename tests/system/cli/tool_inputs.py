@@ -19,7 +19,8 @@ from apache_kafka import KAFKA_TOOL, require_kafka
 from caller import Caller
 from issuer import SigningKey, bearer_settings, key_set
 from linked_copy import check_link_login
-from rig import TOOL, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
+from node_process import Node
+from rig import TOOL, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
 WITH_KAFKA = "--kafka" in sys.argv
 if WITH_KAFKA:

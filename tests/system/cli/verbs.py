@@ -6,7 +6,8 @@ import sys
 import threading
 from pathlib import Path
 
-from rig import AUTHORIZER, TOOL, Node, check, eventually, finish, jaas, matches, properties, require_features, reserve_port, same, write
+from node_process import Node
+from rig import AUTHORIZER, TOOL, check, eventually, finish, jaas, matches, properties, require_features, reserve_port, same, write
 from typed import column, objects, on_terminal, run, says
 from wire_peer import Peer
 

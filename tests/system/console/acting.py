@@ -6,7 +6,7 @@ import shutil
 
 from caller import logged_in, tls_context
 from rig import check, eventually, finish, matches, same, write
-from secured import PLAIN_USERS, SecuredCluster, Visitor, act_as, is_in_memory, status_at_registry
+from secured import PLAIN_USERS, Visitor, act_as, is_in_memory, secured_cluster, status_at_registry
 
 HOME, AWAY, PROXY = "127.0.0.2", "127.0.0.4", "127.0.0.3"
 ACTORS = {"Node:0", "User:node at 127.0.0.1"}
@@ -14,7 +14,7 @@ PASSWORD = "a-password-that-only-ann-knows"
 
 # Without HTTPS, whose buffers keep what they have decrypted until they are used again.
 BEHIND_PROXY = {"admin.http.trusted.proxies": PROXY, "admin.http.login.listener": "CLIENT"}
-cluster = SecuredCluster(2, {**BEHIND_PROXY, "admin.http.tls": "false", "admin.http.login.without": "tls"}).start()
+cluster = secured_cluster(2, {**BEHIND_PROXY, "admin.http.tls": "false", "admin.http.login.without": "tls"}).start()
 node = cluster.nodes[0]
 
 
@@ -25,7 +25,7 @@ def visit(user, source, password=None, **headers):
 
 
 def add_acl(user, *words):
-    cluster.skiff("acl", "add", user, *words)
+    cluster.run("acl", "add", user, *words)
 
 
 def sends(visitor):
@@ -34,7 +34,7 @@ def sends(visitor):
 
 
 def hosts():
-    cluster.skiff("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
+    cluster.run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
     add_acl("viewer", "--topic", "t", "--topic", "new", "--operation", "Write", "--operation", "Create", "--host", HOME)
     home, away, local = (visit("viewer", source) for source in (HOME, AWAY, "127.0.0.1"))
     check("an ACL with a host lets the visitor at that address in, at each broker", eventually(lambda: sends(home) == [200, 200]))
@@ -54,13 +54,13 @@ def hosts():
 
 
 def passwords():
-    cluster.skiff("user", "create", "ann", "--password-file", write("password", PASSWORD))
+    cluster.run("user", "create", "ann", "--password-file", write("password", PASSWORD))
     ann = visit("ann", HOME, PASSWORD)
     same("a SCRAM user has a session", 200, ann.ask("/topics")[0])
     if os.access(f"/proc/{node.process.pid}/mem", os.R_OK):
         found = [is_in_memory(node.process.pid, each) for each in (PLAIN_USERS["admin"], PASSWORD)]
         same("for which the node keeps no password, unlike those of its config", [True, False], found)
-    cluster.skiff("user", "set-password", "ann", "--password-file", write("password", "another"))
+    cluster.run("user", "set-password", "ann", "--password-file", write("password", "another"))
     check("and which ends with the password all the same", eventually(lambda: ann.ask("/topics")[0] == 401))
 
 
@@ -91,8 +91,8 @@ def before_the_upgrade():
         shutil.rmtree(each.settings["log.dirs"])
         each.settings["initial.features"] = "skiff.version=8"
     cluster.start()
-    cluster.skiff("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
-    cluster.skiff("user", "create", "ann", "--password-file", write("password", PASSWORD))
+    cluster.run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
+    cluster.run("user", "create", "ann", "--password-file", write("password", PASSWORD))
     add_acl("ann", "--topic", "t", "--operation", "Write")
     ann = visit("ann", HOME, PASSWORD)
     check("below skiff.version 9 the node logs in with the password", eventually(lambda: sends(ann) == [200, 200]))
@@ -101,7 +101,7 @@ def before_the_upgrade():
     check("but not for a user with an ACL for a host", eventually(lambda: sends(ann) == [403, 403]))
     error = Visitor(node).send_login({"user": "ann", "password": PASSWORD})[1]["error"]
     matches("whose login is refused with the remedies", "skiff cluster upgrade.*admin.http.login.without=address", error)
-    cluster.skiff("cluster", "upgrade", "--yes")
+    cluster.run("cluster", "upgrade", "--yes")
     check("after the upgrade the session goes on", eventually(lambda: sends(ann) == [200, 200]))
     same("and the ACL holds", [403, 403], sends(visit("ann", AWAY, PASSWORD)))
     same("the audit log tells the own node from another", ACTORS, {line["via"] for line in cluster.audit(api="Produce", address=AWAY)})

@@ -1,15 +1,18 @@
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """The console of a cluster without security: on a desktop and on a phone, by keyboard, with markup wherever a client chooses the text.
-console.py has all of its jobs."""
+console.py has all of its jobs. SCREENSHOTS=DIR keeps a picture of each page."""
 import contextlib
 import http.server
+import os
 import subprocess
-import sys
 import threading
 from urllib.parse import quote
 
-from cluster import BOOTSTRAP, DIR, MARKUP, address, append, ask, cluster, commit, create, run_cases, same, until
+from dashboard_rig import BOOTSTRAP, MARKUP, address, append, ask, cluster, commit, create, run_cases, same, until
 from console_tab import ConsoleTab
+from rig import finish, require_programs
 
+require_programs(os.environ.get("CHROMIUM", "chromium"))
 LONG_NAME = "averylongname" * 19
 
 
@@ -137,18 +140,19 @@ def case_a_form_of_another_site_sends_nothing():
 
 
 def case_a_lost_quorum_and_a_lost_node_are_explained():
-    cluster("kill", 1)
-    cluster("kill", 2)
+    cluster.nodes[1].kill()
+    cluster.nodes[2].kill()
     visit("overview", "No controller is active", "Do not empty any disk")
     tab.check_screens("open-trouble")
-    cluster("kill", 0)
+    cluster.nodes[0].kill()
     tab.sees("This node does not answer")
 
 
 fill_cluster()
 with contextlib.ExitStack() as stack:
-    log = stack.enter_context(open(DIR.parent / "programs.log", "w"))
+    log = stack.enter_context(open("programs.log", "w"))
     consumer = subprocess.Popen(["kcat", "-q", "-b", BOOTSTRAP, "-X", f"client.id=client {MARKUP}", "-G", MARKUP, "clicks"], stdout=log, stderr=log)
     stack.callback(consumer.kill)
     tab = stack.enter_context(contextlib.closing(ConsoleTab(log)))
-    sys.exit(run_cases(globals()))
+    run_cases(globals())
+finish()

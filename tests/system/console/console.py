@@ -17,8 +17,9 @@ from urllib.parse import quote
 
 import wire_cases
 from console_tab import MARKUP, ConsoleTab
-from rig import TOOL, Node, check, eventually, finish, require_programs, tool, write
-from secured import PLAIN_USERS, SecuredCluster, Visitor
+from node_process import Node
+from rig import TOOL, check, eventually, finish, require_programs, tool, write
+from secured import PLAIN_USERS, Visitor, secured_cluster
 from wire_peer import ask_any
 from wire_transact import transact
 
@@ -29,12 +30,12 @@ HOUR_AGO_MS = int(time.time() - 3600) * 1000
 FIELDS = [{"name": "id", "type": "long"}, {"name": "item", "type": "string", "doc": MARKUP}]
 NOTE = {"name": "note", "type": ["null", "string"], "default": None}
 
-cluster = SecuredCluster(3, {"transaction.partition.verification.enable": "false", "default.replication.factor": 3, "num.shards": 2,
+cluster = secured_cluster(3, {"transaction.partition.verification.enable": "false", "default.replication.factor": 3, "num.shards": 2,
                              "iceberg.warehouse": "file://" + os.getcwd(), "iceberg.command.config": os.path.abspath("admin.properties")})
-cluster.nodes[1].settings["admin.http.command.config"] = cluster.admin_config
+cluster.nodes[1].settings["admin.http.command.config"] = cluster.client_config
 cluster.start()
 started_s = time.monotonic()
-skiff = cluster.skiff
+skiff = cluster.run
 api = Visitor(cluster.nodes[0])
 assert api.log_in("admin") == 200
 
@@ -67,7 +68,7 @@ def append(topic, records):
     """One batch of (milliseconds after HOUR_AGO_MS, key, value[, headers]) in partition 0."""
     raw = b"".join(wire_cases.record(i, *rest, timestamp_delta=ms) for i, (ms, *rest) in enumerate(records))
     batch = wire_cases.batch([b""] * len(records), records=raw, timestamp=HOUR_AGO_MS, latest=HOUR_AGO_MS + records[-1][0])
-    ask_any(cluster.peers(), "Produce", 9, {**wire_cases.produce(None, 9, batch, topic, 0), "TimeoutMs": 30000})
+    ask_any(cluster.peers, "Produce", 9, {**wire_cases.produce(None, 9, batch, topic, 0), "TimeoutMs": 30000})
 
 
 def sees_orders(numbers):
@@ -85,8 +86,8 @@ def offsets_of(group):
 
 
 def start_consumer(*words):
-    command = [TOOL, "consume", *words, "--bootstrap-server", cluster.bootstrap, "--command-config", "consumer.properties"]
-    with open(cluster.admin_config) as admin:
+    command = [TOOL, "consume", *words, "--bootstrap-server", cluster.address, "--command-config", "consumer.properties"]
+    with open(cluster.client_config) as admin:
         write("consumer.properties", admin.read() + "client.id=client " + MARKUP.replace("\\", "\\\\") + "\n")
     consumer = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=log)
     stack.callback(consumer.kill)
@@ -308,7 +309,7 @@ def case_users_acls_and_quotas_are_managed():
 
 def case_transactions_are_shown_and_ended():
     skiff("topic", "create", "ledger")
-    transact(cluster.peers(), "ledger", MARKUP, "commit", "abort", "open")
+    transact(cluster.peers, "ledger", MARKUP, "commit", "abort", "open")
     visit("topics/ledger", "3 records and 2 markers", "committed", "aborted", "an open transaction")
     tab.check_screens("records-transactions")
     visit("transactions", "ongoing")
@@ -317,9 +318,9 @@ def case_transactions_are_shown_and_ended():
     tab.sees("ledger-0")
     tab.check_screens("transaction")
     tab.submit("Terminate", "Terminate it", "its producer is fenced", "No partition is in an open transaction")
-    given = ask_any(cluster.peers(), "InitProducerId", 4, {"TransactionalId": "lost", "TransactionTimeoutMs": 900000})
+    given = ask_any(cluster.peers, "InitProducerId", 4, {"TransactionalId": "lost", "TransactionTimeoutMs": 900000})
     fields = {"attributes": 0x10, "timestamp": HOUR_AGO_MS, "pid": given["ProducerId"], "epoch": given["ProducerEpoch"], "sequence": 0}
-    ask_any(cluster.peers(), "Produce", 9, wire_cases.produce(None, 9, wire_cases.batch([b"x"], **fields), "ledger", transactional="lost"))
+    ask_any(cluster.peers, "Produce", 9, wire_cases.produce(None, 9, wire_cases.batch([b"x"], **fields), "ledger", transactional="lost"))
     visit("transactions?tab=hanging", "ledger-0")
     tab.check_screens("hanging")
     tab.submit("Abort", "Abort it", "The transaction is aborted", "No transaction has been open")
@@ -394,7 +395,7 @@ def case_a_user_without_rights_sees_nothing():
 
 
 def case_a_user_who_may_only_look_changes_nothing():
-    transact(cluster.peers(), "ledger", "clerk", "open")
+    transact(cluster.peers, "ledger", "clerk", "open")
     skiff("topic", "create", "gone")
     skiff("topic", "delete", "gone", "--yes")
     skiff("acl", "add", "viewer", "--operation", "Describe,DescribeConfigs", "--topic", "*", "--group", "*", "--cluster")
@@ -550,7 +551,7 @@ def case_a_problem_links_to_its_partition_and_its_steps():
 def case_ten_thousand_topics():
     for first in range(0, 10_000, 1000):
         topics = [{"Name": f"many-{n}", "NumPartitions": 1, "ReplicationFactor": 1} for n in range(first, first + 1000)]
-        ask_any(cluster.peers(), "CreateTopics", 5, {"TimeoutMs": 60000, "Topics": topics})
+        ask_any(cluster.peers, "CreateTopics", 5, {"TimeoutMs": 60000, "Topics": topics})
     assert eventually(lambda: sum(each["records"] == 0 for each in api.ask("/topics")[1].get("topics", [])) >= 10_000, 300)
     for page, words in ("topics", "1 to 50 of 10,0"), ("topics/many-9999", "No records here"), ("overview", "active controller"):
         began = time.monotonic()

@@ -5,14 +5,14 @@ import contextlib
 import http.client
 
 from rig import certificate, check, eventually, finish, matches, read, reserve_port, same, tool, write
-from secured import SecuredCluster, Visitor
+from secured import Visitor, secured_cluster
 
 DEMAND = {"listener.name.client.ssl.client.auth": "required"}
 NO_TLS = {"admin.http.tls": "false"}
 PROXY = "127.0.0.3"
 PASSWORD = {"user": "viewer", "password": "viewer-secret"}
 
-cluster = SecuredCluster(1)
+cluster = secured_cluster(1)
 [node] = cluster.nodes
 usual = dict(node.settings)
 ann = certificate("ann", "/CN=ann", "ca")
@@ -85,7 +85,7 @@ def refusals():
         matches("a weaker login is refused, with the setting", "^403 .*admin.http.login.without=tls", f"{status} {answer['error']}")
         session = Visitor(node).ask("/session")[1]
         same("the page asks for no password, and can say why", ("off", answer["error"]), (session["login"], session["login_refusal"]))
-        said = tool("doctor", "--bootstrap-server", cluster.bootstrap, "--command-config", cluster.admin_config)[1]
+        said = tool("doctor", "--bootstrap-server", cluster.address, "--command-config", cluster.client_config)[1]
         matches("doctor names the setting", "console refuses passwords.*admin.http.login.without=tls", said)
     with running({**DEMAND, **NO_TLS, "admin.http.login.without": "tls,certificate"}):
         same("which allows it", 200, Visitor(node).log_in("viewer"))

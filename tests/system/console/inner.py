@@ -6,9 +6,9 @@ import shutil
 
 from caller import logged_in, tls_context
 from rig import check, eventually, finish, jaas, matches, same, write
-from secured import SecuredCluster, Visitor, act_as, status_at_registry
+from secured import Visitor, act_as, secured_cluster, status_at_registry
 
-cluster = SecuredCluster(1)
+cluster = secured_cluster(1)
 [node] = cluster.nodes
 usual = dict(node.settings)
 
@@ -59,10 +59,10 @@ def single_node():
 
 
 def other_node():
-    pair = SecuredCluster(2, between_brokers("other"))
+    pair = secured_cluster(2, between_brokers("other"))
     for each in pair.nodes:
         shutil.rmtree(each.settings["log.dirs"], ignore_errors=True)
-    pair.start().skiff("topics", "--create", "--topic", "far", "--replica-assignment", "1")
+    pair.start().run("topics", "--create", "--topic", "far", "--replica-assignment", "1")
     admin = visit("admin", at=pair.nodes[0])
     check("the first node knows the topic", eventually(lambda: admin.ask("/topics/far")[0] != 404))
     said = str(admin.ask("/topics/far/records", b"x"))
@@ -95,7 +95,7 @@ def registry_users():
     with running(own):
         admin = visit("admin")
         check("a user of both the listener and the registry gets in", eventually(lambda: registers(admin).startswith("200")))
-        cluster.skiff("user", "create", "ann", "--password-file", write("password", "ann-secret"))
+        cluster.run("user", "create", "ann", "--password-file", write("password", "ann-secret"))
         others = {"user": visit("viewer"), "password": visit("node", "node-secret"), "mechanism": visit("ann", "ann-secret")}
         for name, visitor in others.items():
             matches(f"the registry refuses another {name}", "^403 .*admin.http.login.without=registry", registers(visitor))
@@ -108,7 +108,7 @@ def registry_users():
 def anonymous_nodes():
     protocols = "BROKER:PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:SASL_SSL"
     settings = {"authorizer.class.name": None, "listener.security.protocol.map": protocols, "schema.registry.security.protocol": "SASL_SSL"}
-    pair = SecuredCluster(2, settings)
+    pair = secured_cluster(2, settings)
     for each in pair.nodes:
         shutil.rmtree(each.settings["log.dirs"], ignore_errors=True)
     for each in pair.start().nodes:

@@ -7,14 +7,14 @@ import re
 import select
 
 from rig import check, eventually, finish, matches, same, tool
-from secured import SecuredCluster, Visitor
+from secured import Visitor, secured_cluster
 
 PROXY, STRANGER = "127.0.0.3", "127.0.0.2"
 # New addresses share 256 buckets, by a hash with a random seed. Of several, one has a bucket that no stranger has emptied.
 SEVERAL = range(4, 8)
 SETTINGS = {"admin.http.command.config": os.path.abspath("admin.properties"), "admin.http.trusted.proxies": f"{PROXY}, 10.1.0.0/16"}
 
-cluster = SecuredCluster(1, {**SETTINGS, "admin.http.login.listener": "CLIENT", "admin.http.visitor.cpu.percent": 1}).start()
+cluster = secured_cluster(1, {**SETTINGS, "admin.http.login.listener": "CLIENT", "admin.http.visitor.cpu.percent": 1}).start()
 [node] = cluster.nodes
 admin = Visitor(node)
 assert admin.log_in("admin") == 200
@@ -47,7 +47,7 @@ def unfinished_requests():
 
 
 def large_bodies():
-    cluster.skiff("topic", "create", "t")
+    cluster.run("topic", "create", "t")
     with contextlib.ExitStack() as stack:
         for _ in range(17):
             begin_request(stack, admin, "POST", "/topics/t/records", 1 << 20, b"x" * 1_000_000)

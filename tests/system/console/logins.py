@@ -11,11 +11,11 @@ import urllib.error
 import urllib.request
 
 from rig import SERVER, certificate, check, eventually, finish, jaas, matches, read, same, write
-from secured import SecuredCluster, Visitor
+from secured import Visitor, secured_cluster
 
 CREATE = "/commands/topic/create?name="
 
-cluster = SecuredCluster(1, {"admin.http.command.config": os.path.abspath("admin.properties")}).start()
+cluster = secured_cluster(1, {"admin.http.command.config": os.path.abspath("admin.properties")}).start()
 [node] = cluster.nodes
 guest, admin, viewer, ann = (Visitor(node) for _ in range(4))
 
@@ -33,7 +33,7 @@ def logins():
     matches("the cookie is protected", r"^\w+=[0-9a-f]{32}; HttpOnly; SameSite=Strict; Secure$", admin.response.headers["Set-Cookie"])
     matches("the page cannot be framed", "frame-ancestors 'none'", admin.response.headers["Content-Security-Policy"])
     password = 'a "b" \\ ${env:HOME} &=%+é'
-    cluster.skiff("user", "create", "ann", "--mechanism", "SCRAM-SHA-256", "--password-file", write("password", password))
+    cluster.run("user", "create", "ann", "--mechanism", "SCRAM-SHA-256", "--password-file", write("password", password))
     same("so does one of the weaker SCRAM mechanism, with any characters", 200, ann.log_in("ann", password))
     wrong = [guest.ask("/session", {"user": user, "password": "wrong"}) for user in ("ann", "nobody")]
     same("a refusal does not tell whether the user exists", [(401, {"error": "the name or the password is wrong"})] * 2, wrong)
@@ -51,7 +51,7 @@ def rights():
     paths = "/history", "/history?topic=t", "/history?group=g", "/topics/t/records", "/commands/acl/list"
     same("also for history, records and commands", [403] * len(paths), [status_of(viewer, path) for path in paths])
     same("a missing permission for links is no temporary failure", 403, status_of(viewer, "/links"))
-    cluster.skiff("acls", "--add", "--allow-principal", "User:viewer", "--operation", "Describe", "--topic", "t")
+    cluster.run("acls", "--add", "--allow-principal", "User:viewer", "--operation", "Describe", "--topic", "t")
     same("Describe shows a topic's history, but not its records", [200, 403], [status_of(viewer, path) for path in paths[1::2]])
     paths = "/topics/t/records", "/commands/acl/list", "/commands/user/list", "/schemas"
     same("a visitor without a login gets no more than before", [403] * len(paths), [status_of(guest, path) for path in paths])
@@ -86,7 +86,7 @@ def arguments():
 
 
 def ends():
-    cluster.skiff("user", "delete", "ann", "--yes")
+    cluster.run("user", "delete", "ann", "--yes")
     same("a session ends with its user", (401, None), (status_of(ann, "/cluster"), ann.ask("/session")[1]["user"]))
     same("and with a logout", [200, 401], [status_of(viewer, "/session", method="DELETE"), status_of(viewer, "/topics")])
     same("which is in the audit log", ("Logout", "", True), http_lines(principal="User:viewer")[-1])
@@ -111,7 +111,7 @@ def required_login():
 
 def registry_with_certificates():
     keystore = f"ssl.keystore.type=PEM\nssl.keystore.location={certificate('console', '/CN=console', 'ca')}\n"
-    node.settings["admin.http.command.config"] = write("console.properties", read(cluster.admin_config) + keystore)
+    node.settings["admin.http.command.config"] = write("console.properties", read(cluster.client_config) + keystore)
     node.settings["super.users"] += ";User:CN=console"
     node.settings.update(
         {"admin.http.login": "optional", "admin.http.changes": "true", "listener.name.registry.ssl.client.auth": "required"}

@@ -7,8 +7,7 @@ from urllib.parse import urlencode
 
 import wire_cases
 from rig import check, eventually, finish, write
-from secured import SecuredCluster, Visitor
-from wire_peer import ask_any
+from secured import Visitor, secured_cluster
 
 TIME_MS = 1_767_225_600_123  # 2026-01-01 00:00:00.123 UTC
 LINE = {"type": "record", "name": "Line", "fields": [{"name": "name", "type": "string"}, {"name": "count", "type": "int"}]}
@@ -25,8 +24,8 @@ enum Method { CARD = 0; CASH = 1; }
 message Payment { int64 cents = 1; Method method = 2; }
 message Refund { string reason = 1; Method method = 2; }"""
 
-cluster = SecuredCluster(1, {"log.retention.ms": -1}).start()
-skiff = cluster.skiff
+cluster = secured_cluster(1, {"log.retention.ms": -1}).start()
+skiff = cluster.run
 api = Visitor(cluster.nodes[0])
 assert api.log_in("admin") == 200
 
@@ -48,9 +47,8 @@ def append(topic, records, partition=0, times=1, timestamp=TIME_MS, **batch):
     """One batch of (key, value[, headers]), all with one timestamp."""
     raw = b"".join(wire_cases.record(i, *record) for i, record in enumerate(records))
     packed = wire_cases.batch([b""] * len(records), records=raw, timestamp=timestamp, **batch)
-    peers = cluster.peers()
     for _ in range(times):
-        ask_any(peers, "Produce", 9, {**wire_cases.produce(None, 9, packed, topic, partition), "TimeoutMs": 30000})
+        cluster.ask("Produce", 9, {**wire_cases.produce(None, 9, packed, topic, partition), "TimeoutMs": 30000})
 
 
 def ask(path, body=None, status=200, user=api, **query):

@@ -199,7 +199,7 @@ def case_a_record_in_the_place_of_the_one_that_was_seen_is_neither_sent_nor_expo
 def case_an_uncommitted_record_does_not_become_a_committed_one():
     create("pay")
     create("paid")
-    transact(cluster.peers(), "pay", "clerk", "abort", "commit", "open")
+    transact(cluster.peers, "pay", "clerk", "abort", "commit", "open")
     answers = ask("/topics/pay/lines", records="0:0,0:2,0:4")["records"]
     equal([each.get("transaction") for each in answers], ["aborted", None, "pending"])
     skiff("produce", "paid", "--records", text="".join(each["line"] for each in answers))

@@ -96,7 +96,7 @@ def check_rate_beside_consume():
         while page["previous"]:
             page = ask("/topics/orders/records", filter="value.total > 999", backward=1, to=page["previous"], scan_ms=1000)
 
-    consume = [TOOL, "consume", "orders", "--exit-at-end", "-b", cluster.bootstrap, "-c", cluster.admin_config]
+    consume = [TOOL, "consume", "orders", "--exit-at-end", "-b", cluster.address, "-c", cluster.client_config]
     for _ in range(3):  # a busy machine may disturb one of the two
         of_scan, of_consume = (
             seconds_of(scan),
@@ -389,7 +389,7 @@ def case_a_download_is_what_produce_reads_and_has_no_uncommitted_record():
     create("ledger")
     create("restored")
     append("ledger", [(b"\xff", b"\0first", [(b"\xfe", None)]), (b"gone", None)])
-    transact(cluster.peers(), "ledger", "clerk", "abort", "commit", "open")
+    transact(cluster.peers, "ledger", "clerk", "abort", "commit", "open")
     visit("ledger", "5 records and 2 markers")
     path = downloaded("ledger")
     tab.sees("The download has 3 of 5 records")

@@ -1,4 +1,5 @@
-"""The JSON routes. The cases that stop nodes come last."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""The JSON routes of three nodes. The cases that stop nodes come last."""
 import base64
 import contextlib
 import datetime
@@ -11,11 +12,11 @@ import resource
 import select
 import signal
 import socket
-import sys
 import time
 from urllib.parse import quote, urlencode
 
-from cluster import BOOTSTRAP, DIR, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from dashboard_rig import BOOTSTRAP, HOUR_AGO_MS, MARKUP, PEERS, address, append, ask, begin, cluster, commit, create, kcat, problems, run, run_cases, same, tell, until
+from rig import finish
 from wire_transact import transact
 
 NO_LOGIN = {"X-Skiff-Token": "none"}
@@ -39,7 +40,7 @@ def refused(status, words, path, body=None, **more):
 
 
 def pid(node):
-    return int((DIR / f"{node}/pid").read_text())
+    return cluster.nodes[node].process.pid
 
 
 def workers(node):
@@ -175,9 +176,9 @@ def case_a_search_that_ends_early_has_covered_all_partitions_alike():
         return page
 
     create("even", 6)
-    (DIR / "even").write_bytes(b"z" * (1 << 20) + b"".join(b"%d" % random.getrandbits(40) for _ in range(1500)))
+    pathlib.Path("even").write_bytes(b"z" * (1 << 20) + b"".join(b"%d" % random.getrandbits(40) for _ in range(1500)))
     for partition in range(6):  # together more than one scan reads
-        kcat("-P", "-t", "even", "-p", partition, "-z", "zstd", "-X", "message.max.bytes=2000000", "-X", "batch.num.messages=1", *[DIR / "even"] * 60)
+        kcat("-P", "-t", "even", "-p", partition, "-z", "zstd", "-X", "message.max.bytes=2000000", "-X", "batch.num.messages=1", *["even"] * 60)
     ahead, behind = search(), search(backward=1)
     same((ahead["more"], behind["more"], ahead["warnings"], behind["warnings"]), (True, False, [], []))
     for covered in offsets(ahead["next"]), [60 - offset for offset in offsets(behind["previous"])]:
@@ -218,8 +219,8 @@ def case_a_long_search_ends_with_a_cursor_and_costs_the_node_no_memory():
         return sum(map(int, re.findall(r"Rss(?:Anon|Shmem):\s*(\d+)", pathlib.Path(f"/proc/{pid(node)}/status").read_text())))
 
     create("huge")
-    (DIR / "huge").write_bytes(b"z" * (30 << 20))
-    kcat("-P", "-t", "huge", "-z", "zstd", "-X", "message.max.bytes=40000000", *[DIR / "huge"] * 9)
+    pathlib.Path("huge").write_bytes(b"z" * (30 << 20))
+    kcat("-P", "-t", "huge", "-z", "zstd", "-X", "message.max.bytes=40000000", *["huge"] * 9)
     ask("/topics/huge/records?key=needle", b"found")
     before = memory_kb(1)
     page = read("huge", key="needle")
@@ -351,7 +352,7 @@ def case_one_node_is_down():
     create("single", 3, replicas=1)
     create("all-three", configs=[("min.insync.replicas", "3")])
     [lost] = [p["partition"] for p in ask("/topics/single")["partitions"] if p["leader"] == 2]
-    cluster("kill", 2)
+    cluster.nodes[2].kill()
     until(lambda: list(problems()) == ["SkiffPartitionsOffline", "SkiffUnderMinIsr", "SkiffBrokerFenced", "SkiffUnderReplicated"])
     assert f"single-{lost}" in problems()["SkiffPartitionsOffline"]["text"]
     same(numbers(), list(range(30)))
@@ -369,7 +370,7 @@ def case_one_node_is_down():
 
 
 def case_the_quorum_is_lost():
-    cluster("pause", 1)
+    os.kill(pid(1), signal.SIGSTOP)
     until(lambda: "connection is refused" in problems().get("SkiffNoActiveController", {}).get("text", ""))
     same([node["state"] for node in ask("/cluster")["nodes"]], ["up", "unreachable", "down"])
     assert "numbers" in [topic["name"] for topic in ask("/topics")["topics"]]
@@ -399,21 +400,20 @@ def case_slow_requests_hold_up_neither_monitoring_nor_the_end_of_the_node():
     same(set(refusals), {b"HTTP/1.1 503"})
     assert len(refusals) <= len(connections) - len(stuck), refusals
     same(workers(0), stuck)
-    cluster("resume", 1)
+    os.kill(pid(1), signal.SIGCONT)
     began = time.monotonic()
-    cluster("stop", 0)
+    cluster.nodes[0].stop()
     assert time.monotonic() - began < 15, "the node has waited for the 20 s of its workers"
     assert not any(os.path.exists(f"/proc/{worker}") for worker in stuck)
-    same(re.findall(r"(?m)^(?!\[20|skiff \d).+|a worker of the console says.*", (DIR / "0/log").read_text(errors="replace")), [])  # no last words of a crash
+    same(re.findall(r"(?m)^(?!\[20|skiff \d).+|a worker of the console says.*", cluster.nodes[0].log()), [])  # no last words of a crash
 
 
 def case_a_node_that_starts_without_the_others():
-    cluster("kill", 1)
-    starts = (DIR / "0/log").read_bytes().count(b"HTTP on")
-    cluster("restart", 0)
-    until(lambda: (DIR / "0/log").read_bytes().count(b"HTTP on") > starts)
+    cluster.nodes[1].kill()
+    cluster.nodes[0].launch()
     until(lambda: problems()["SkiffNoActiveController"]["text"].count("connection is refused") == 2)
     refused(503, "no broker", "/topics")
 
 
-sys.exit(run_cases(globals()))
+run_cases(globals())
+finish()

@@ -1,21 +1,24 @@
-"""See screenshot.sh."""
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
+"""Takes the pictures of the console in docs/images again, in about eight minutes.
+
+With PICTURES='console-*' it replaces only the files that match.
+"""
 
 import base64
 import json
 import math
 import os
-import re
 import subprocess
 import time
 from pathlib import Path
 from urllib.parse import quote, urlencode
 
-from cluster import BOOTSTRAP, DIR, ROOT, cluster, commit, kcat, run
 from console_tab import ConsoleTab
+from dashboard_rig import BOOTSTRAP, address, cluster, commit, kcat, run
+from rig import ROOT, TOOL, finish
 
 TRAFFIC_S = 420  # the charts have a point for each minute
-SKIFF = f"{ROOT}/build/release/skiff"
-PERF_TEST = [SKIFF, "producer-perf-test", "--bootstrap-server", BOOTSTRAP, "--topic=orders", "--record-size=200"]
+PERF_TEST = [TOOL, "producer-perf-test", "--bootstrap-server", BOOTSTRAP, "--topic=orders", "--record-size=200"]
 CONSUMER = ["kcat", "-q", "-b", BOOTSTRAP, "-X", "client.id=billing-1", "-X", "auto.offset.reset=earliest", "-G", "billing", "orders"]
 CONSUMED_PER_ROUND = 1900  # a round produces 1,200 to 2,800 records, so the lag rises and falls
 INVOICE_FIELDS = {
@@ -36,12 +39,11 @@ def take(name):
 
 def visit(page, *texts, height):
     tab.call("Emulation.setDeviceMetricsOverride", width=1100, height=height, deviceScaleFactor=1, mobile=False)
-    address = re.findall(r"HTTP on (\S+): the console", (DIR / "0/log").read_text())[-1]
-    tab.visit(f"http://{address}/#{page}", *texts)
+    tab.visit(f"http://{address(0)}/#{page}", *texts)
 
 
 def create(topic, partitions):
-    run(SKIFF, "topic", "create", topic, "--partitions", partitions, "--replication-factor", 3, "-b", BOOTSTRAP)
+    run(TOOL, "topic", "create", topic, "--partitions", partitions, "--replication-factor", 3, "-b", BOOTSTRAP)
 
 
 def invoice(number):
@@ -52,12 +54,12 @@ def invoice(number):
 
 def fill_invoices():
     create("invoices", 3)
-    schema = DIR / "invoice.avsc"
+    schema = Path("invoice.avsc")
     fields = [{"name": name, "type": kind} for name, kind in INVOICE_FIELDS.items()]
     schema.write_text(json.dumps({"type": "record", "name": "Invoice", "fields": fields}))
-    run(SKIFF, "schema", "register", "invoices-value", schema, "-b", BOOTSTRAP)
+    run(TOOL, "schema", "register", "invoices-value", schema, "-b", BOOTSTRAP)
     lines = "".join(map(invoice, range(1000))).encode()
-    run(SKIFF, "produce", "invoices", "--encode", "--key-separator", "\\t", "--header", "source=web", "-b", BOOTSTRAP, stdin=lines)
+    run(TOOL, "produce", "invoices", "--encode", "--key-separator", "\\t", "--header", "source=web", "-b", BOOTSTRAP, stdin=lines)
 
 
 def take_records():
@@ -70,9 +72,10 @@ def take_records():
     take("console-records")
 
 
-with open(DIR / "0/server.properties", "a") as config:
-    print("schema.registry.listener=127.0.0.1:0", file=config)
-cluster("restart", 0, "--wait")
+cluster.nodes[0].stop()
+cluster.nodes[0].serve_http("schema.registry.listener")
+cluster.nodes[0].start()
+cluster.run("cluster", "wait")
 for topic, partitions, count in ("orders", 6, 48_000), ("payments", 3, 31_000), ("shipments", 3, 12_000):
     create(topic, partitions)
     kcat("-P", "-K:", "-t", topic, stdin=b"".join(b'%d:{"order": %d}\n' % (n, n) for n in range(count)))
@@ -101,3 +104,4 @@ try:
 finally:
     consumer.kill()
     tab.close()
+finish()

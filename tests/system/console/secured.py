@@ -8,8 +8,9 @@ import re
 import struct
 from urllib.parse import urlencode
 
-from caller import Closed, logged_in, tls_context
-from rig import AUTHORIZER, Node, certificate, eventually, jaas, properties, read, reserve_port, tool
+from caller import Closed, tls_context
+from cluster import Cluster
+from rig import AUTHORIZER, certificate, jaas, read
 
 PLAIN_USERS = {"admin": "admin-secret", "viewer": "viewer-secret"}
 ACT_AS = 20203
@@ -42,63 +43,33 @@ def status_at_registry(server, ticket):
         return connection.getresponse().status
 
 
-class SecuredCluster:
-    """admin is a super user. viewer has no rights until a test gives some."""
-
-    def __init__(self, count, settings=()):
-        authority = certificate("ca", "/CN=ca").replace(".pem", ".crt")
-        trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": authority}
-        own = {"username": "node", "password": "node-secret", "user_node": "node-secret"}
-        common = {
-            **AUTHORIZER,
-            **trust,
-            "super.users": "User:node;User:admin",
-            "ssl.keystore.type": "PEM",
-            "ssl.keystore.location": certificate("node", "/CN=node", "ca"),
-            "sasl.enabled.mechanisms": "PLAIN",
-            "sasl.mechanism.inter.broker.protocol": "PLAIN",
-            "sasl.mechanism.controller.protocol": "PLAIN",
-            "sasl.jaas.config": jaas("Plain", **own, **{f"user_{name}": password for name, password in PLAIN_USERS.items()}),
-            "listener.name.client.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-            "listener.name.registry.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-            "connection.failed.authentication.delay.ms": 0,
-            "admin.http.tls": "true",
-            "auto.create.topics.enable": "false",
-            "offsets.topic.replication.factor": count,
-            "transaction.state.log.replication.factor": count,
-        }
-        protocols = dict.fromkeys(("BROKER", "CLIENT", "CONTROLLER"), "SASL_SSL")
-        self.nodes = [Node(f"node{i}", protocols, {**common, **dict(settings)}, node_id=i) for i in range(count)]
-        for node in self.nodes:
-            node.settings["controller.quorum.voters"] = ",".join(f"{i}@{each.address('CONTROLLER')}" for i, each in enumerate(self.nodes))
-            node.settings["audit.log.file"] = os.path.abspath(node.name + ".audit")
-            for name in "admin.http.listener", "schema.registry.listener":
-                node.settings[name] = f"127.0.0.1:{reserve_port()}"
-        self.bootstrap = ",".join(node.address("CLIENT") for node in self.nodes)
-        login = {"sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas("Plain", username="admin", password=PLAIN_USERS["admin"])}
-        self.admin_config = properties("admin.properties", {"security.protocol": "SASL_SSL", **trust, **login})
-
-    def start(self, **environment):
-        for node in self.nodes:
-            node.launch(**environment)
-        for node in self.nodes:
-            node.await_start()
-        assert eventually(lambda: all(len(peer.ask("Metadata", 12, {"Topics": []})["Brokers"]) == len(self.nodes) for peer in self.peers()))
-        return self
-
-    def peers(self):
-        """A connection of admin to each node that runs."""
-        running = (node for node in self.nodes if node.process.poll() is None)
-        return [logged_in(node.ports["CLIENT"], "admin", PLAIN_USERS["admin"], tls_context()) for node in running]
-
-    def skiff(self, *words, text=""):
-        """Runs a command as admin, and returns what it has printed."""
-        status, output = tool(*words, "--bootstrap-server", self.bootstrap, "--command-config", self.admin_config, text=text)
-        assert status == 0, (words, output)
-        return output
-
-    def audit(self, **wanted):
-        return [line for node in self.nodes for line in node.audit() if wanted.items() <= line.items()]
+def secured_cluster(count, settings=()):
+    """The test acts as admin, who is a super user. viewer has no rights until a test gives some."""
+    authority = certificate("ca", "/CN=ca").replace(".pem", ".crt")
+    trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": authority}
+    own = {"username": "node", "password": "node-secret", "user_node": "node-secret"}
+    common = {
+        **AUTHORIZER,
+        **trust,
+        "super.users": "User:node;User:admin",
+        "ssl.keystore.type": "PEM",
+        "ssl.keystore.location": certificate("node", "/CN=node", "ca"),
+        "sasl.enabled.mechanisms": "PLAIN",
+        "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "sasl.jaas.config": jaas("Plain", **own, **{f"user_{name}": password for name, password in PLAIN_USERS.items()}),
+        "listener.name.client.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        "listener.name.registry.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        "connection.failed.authentication.delay.ms": 0,
+        "admin.http.tls": "true",
+        "log.cleaner.backoff.ms": None,
+    }
+    protocols, admin = dict.fromkeys(("BROKER", "CLIENT", "CONTROLLER"), "SASL_SSL"), ("admin", PLAIN_USERS["admin"])
+    cluster = Cluster("node", count, {**common, **dict(settings)}, protocols=protocols, listener="CLIENT", login=admin)
+    for node in cluster.nodes:
+        node.settings["audit.log.file"] = os.path.abspath(node.name + ".audit")
+        node.serve_http("schema.registry.listener")
+    return cluster
 
 
 class Visitor:

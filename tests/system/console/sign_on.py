@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, urlsplit
 from caller import tls_context
 from issuer import SigningKey, bearer_settings, key_set, url_base64
 from rig import certificate, check, eventually, finish, matches, read, reserve_port, same, tool, write
-from secured import SecuredCluster, Visitor
+from secured import Visitor, secured_cluster
 
 PROXY, HOME = "127.0.0.3", "127.0.0.2"
 BACK = "https://console.example/"
@@ -57,7 +57,7 @@ server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Issuer)
 ISSUER = f"http://127.0.0.1:{server.server_port}"
 threading.Thread(target=server.serve_forever, daemon=True).start()
 
-cluster = SecuredCluster(1, bearer_settings(ISSUER + "/keys"))
+cluster = secured_cluster(1, bearer_settings(ISSUER + "/keys"))
 [node] = cluster.nodes
 node.settings["listeners"] += f",MTLS://127.0.0.1:{reserve_port()}"
 node.settings["listener.security.protocol.map"] += ",MTLS:SSL"
@@ -88,7 +88,7 @@ def creates(visitor, topic):
 
 
 def refused_truststores():
-    login = "--bootstrap-server", cluster.bootstrap, "--command-config", cluster.admin_config
+    login = "--bootstrap-server", cluster.address, "--command-config", cluster.client_config
     for port, path, expected in ("http", "ca.crt", "only from the config file"), ("registry", "missing.crt", "missing.crt"):
         status, said = tool("node", "config", 0, f"listener.name.{port}.ssl.truststore.location={path}", *login)
         matches(f"a truststore that the {port} port would not use is refused", "^1 .*" + expected, f"{status} {said}")
@@ -96,7 +96,7 @@ def refused_truststores():
 
 def certificates():
     same("the page is told the ways to log in", ["password", "certificate", "oidc"], Visitor(node).ask("/session")[1]["methods"])
-    cluster.skiff("acl", "add", "ann", "--topic", "ann", "--prefix", "--operation", "All")
+    cluster.run("acl", "add", "ann", "--topic", "ann", "--prefix", "--operation", "All")
     visitor = Visitor(node, certificate=ann)
     same("a certificate logs in, under the listener's name for it", "ann", visitor.send_login(BY_CERTIFICATE)[1].get("user"))
     same("with that user's rights", [200, 403], [creates(visitor, topic) for topic in ("ann", "other")])
@@ -112,9 +112,9 @@ def certificates():
     forms = {**BY_CERTIFICATE, "user": "admin"}, {"method": "other"}, {"method": "oidc"}
     same("a wrong form is refused", [400] * 3, [visitor.send_login(form)[0] for form in forms])
     moved = "ssl.truststore.location=" + write("moved.crt", read("ca.crt"))
-    cluster.skiff("node", "config", 0, "listener.name.registry." + moved)
+    cluster.run("node", "config", 0, "listener.name.registry." + moved)
     check("a registry with a new truststore no longer takes the console's word", eventually(lambda: visitor.ask("/schemas")[0] == 403))
-    cluster.skiff("node", "config", 0, "listener.name.mtls." + moved)
+    cluster.run("node", "config", 0, "listener.name.mtls." + moved)
     check("a new truststore of the listener ends these logins", eventually(lambda: visitor.ask("/topics")[0] == 403))
     said = tool("server", "--check-config", node.config(**{"listener.name.http.ssl.truststore.location": "moved.crt"}))[1]
     matches("so does another one of the console", "refuses certificates, because listener MTLS has another truststore", said)
@@ -140,7 +140,7 @@ def wrong_discovery():
 
 
 def tokens():
-    cluster.skiff("acl", "add", "olga", "--topic", "olga", "--operation", "All", "--host", HOME)
+    cluster.run("acl", "add", "olga", "--topic", "olga", "--operation", "All", "--host", HOME)
     olga = Visitor(node, HOME)
     form = return_from_issuer(olga)
     same("a code needs its verifier", 401, olga.send_login({**form, "verifier": "x" * 43})[0])

@@ -7,13 +7,13 @@ import re
 import signal
 
 from rig import check, eventually, finish, matches, read, same, write
-from secured import PLAIN_USERS, SecuredCluster, Visitor, is_in_memory
+from secured import PLAIN_USERS, Visitor, is_in_memory, secured_cluster
 
 MEMORY_MB = 256
 WORKER_MB = MEMORY_MB // 4 // 2
 SECRET = "a-secret-in-the-environment"
 
-cluster = SecuredCluster(2, {"admin.http.command.config": os.path.abspath("admin.properties")})
+cluster = secured_cluster(2, {"admin.http.command.config": os.path.abspath("admin.properties")})
 cluster.start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M", AWS_SECRET_ACCESS_KEY=SECRET)
 node, other = cluster.nodes
 guest, admin, viewer = (Visitor(node) for _ in range(3))
@@ -77,12 +77,12 @@ def shares():
 
 
 def large_records():
-    cluster.skiff("topic", "create", "large", "compression.type=gzip", f"max.message.bytes={40 << 20}")
-    cluster.skiff("topic", "create", "plain", f"max.message.bytes={40 << 20}")
-    settings = write("large.properties", read(cluster.admin_config) + f"max.request.size={40 << 20}\nbuffer.memory={80 << 20}\n")
-    cluster.admin_config = settings
+    cluster.run("topic", "create", "large", "compression.type=gzip", f"max.message.bytes={40 << 20}")
+    cluster.run("topic", "create", "plain", f"max.message.bytes={40 << 20}")
+    settings = write("large.properties", read(cluster.client_config) + f"max.request.size={40 << 20}\nbuffer.memory={80 << 20}\n")
+    cluster.client_config = settings
     for topic, size in ("large", 12), ("plain", 30):
-        cluster.skiff("console-producer", "--topic", topic, text="x" * (size << 20) + "\n")
+        cluster.run("console-producer", "--topic", topic, text="x" * (size << 20) + "\n")
     warnings = str(admin.ask("/topics/large/records")[1]["warnings"])
     matches("a batch that would not fit is left out", f"expand to more than {WORKER_MB // 4} MiB", warnings)
     if IS_SANITIZED:

@@ -8,7 +8,9 @@ import struct
 import urllib.request
 
 from caller import Caller
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
+from cluster import Cluster
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
 
 HTTP = reserve_port()
 SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN", "initial.features": "skiff.version=7",
@@ -17,11 +19,7 @@ APP = properties("app.properties", {"security.protocol": "SASL_PLAINTEXT", "sasl
                                     "sasl.jaas.config": jaas("Plain", username="app", password="x")})
 nodes = [Node(f"node{i}", {"PLAINTEXT": "PLAINTEXT", "SASL": "SASL_PLAINTEXT"}, SETTINGS, node_id=i) for i in range(3)]
 nodes[0].settings["admin.http.listener"] = f"127.0.0.1:{HTTP}"
-for each in nodes:
-    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
-    each.launch()
-for each in nodes:
-    each.await_start()
+Cluster.of(nodes).start()
 
 
 def skiff(words, text="", listener="PLAINTEXT"):

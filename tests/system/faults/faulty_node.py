@@ -5,7 +5,9 @@ import json
 import urllib.error
 import urllib.request
 
-from rig import Node, check, eventually, reserve_port, tool
+from cluster import Cluster
+from node_process import Node
+from rig import check, eventually, reserve_port, tool
 
 
 def options_of(fields):
@@ -67,8 +69,4 @@ def start_cluster(name):
     replicated = ("default", "offsets.topic", "transaction.state.log")
     settings = {"num.shards": 2, "min.insync.replicas": 2, **{f"{each}.replication.factor": 3 for each in replicated}}
     nodes = [FaultyNode(f"{name}-{number}", settings, node_id=number) for number in (1, 2, 3)]
-    voters = ",".join(node.settings["controller.quorum.voters"] for node in nodes)
-    for node in nodes:
-        node.settings["controller.quorum.voters"] = voters
-        node.launch()
-    return [node.await_start() for node in nodes]
+    return Cluster.of(nodes).start().nodes

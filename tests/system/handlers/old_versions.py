@@ -3,7 +3,8 @@
 
 import wire_cases
 from caller import Caller
-from rig import AUTHORIZER, Node, check, eventually, finish, same
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, same
 
 START_MS = wire_cases.START_MS
 node = Node("node", {"PLAINTEXT": "PLAINTEXT"}, {**AUTHORIZER, "super.users": "User:ANONYMOUS"}).start()

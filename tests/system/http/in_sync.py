@@ -3,7 +3,8 @@
 import http.client
 import shutil
 
-from rig import Node, check, eventually, finish, matches, reserve_port, same, tool
+from cluster import Cluster
+from rig import check, eventually, finish, matches, same, tool
 
 
 def get(node, path):
@@ -31,10 +32,7 @@ def isr(topic):
     return sorted(run("topics", "--describe", "--topic", topic).split("Isr:")[1].split()[0].split(","))
 
 
-nodes = [Node(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {"admin.http.listener": f"127.0.0.1:{reserve_port()}"}, node_id=i) for i in range(3)]
-for each in nodes:
-    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
-    each.launch()
+nodes = Cluster("node", 3).launch().nodes
 check("a new cluster is in sync", eventually(lambda: all(map(is_in_sync, nodes))))
 run("topics", "--create", "--topic", "t", "--replica-assignment", "0:1:2", "--config", "follower.replication.throttled.replicas=*")
 throttle(10000)

@@ -4,7 +4,7 @@
 import os
 import re
 
-from clusters import Cluster
+from cluster import Cluster
 from rig import AUTHORIZER, check, eventually, finish, matches, same, write
 
 SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}

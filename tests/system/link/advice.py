@@ -5,7 +5,8 @@ import re
 import shlex
 
 import wire_cases
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from rig import AUTHORIZER, check, eventually, finish, matches, reserve_port, same, tool
 
 SECURE = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}

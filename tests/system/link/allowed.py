@@ -3,7 +3,8 @@
 
 import os
 
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, jaas, matches, properties, read, reserve_port, same, tool
 
 HERE = os.getcwd()

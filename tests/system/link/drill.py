@@ -4,7 +4,8 @@
 import re
 
 import wire_cases
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from rig import check, eventually, finish, matches, same
 
 

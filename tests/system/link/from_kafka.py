@@ -8,7 +8,8 @@ import re
 import subprocess
 
 from apache_kafka import KAFKA_TOOL, SMALL_JVM, kafka_version, require_clients, require_kafka
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from jvm import background, use_zookeeper
 from rig import ROOT, check, eventually, finish, matches, same, tool
 from verifier import Verifier

@@ -13,7 +13,8 @@ import time
 
 import wire_cases
 from apache_kafka import KAFKA_NODE, require_clients, require_kafka
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from life_clients import BROKER_TLS, CLIENT_CONFIG, LongTransactions, Producer, start_flink, start_streams, start_tool, tls_address
 from rig import check, eventually, finish, matches, read, same, tool
 

@@ -6,7 +6,7 @@ import subprocess
 import threading
 from concurrent.futures import Future
 
-from clusters import Transaction
+from cluster_requests import Transaction
 from rig import ROOT, TOOL, certificate, properties, read
 
 certificate("ca", "/CN=ca")

@@ -4,7 +4,8 @@ import os
 import time
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, matches, properties, tool
 
 certificate("ca", "/CN=ca")

@@ -4,7 +4,8 @@
 
 import wire_cases
 from apache_kafka import SMALL_JVM, require_kafka
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish
 
 GROUPS = [f"group-{i}" for i in range(4)]

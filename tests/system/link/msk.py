@@ -15,7 +15,8 @@ import threading
 import time
 import urllib.parse
 
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, matches, properties, same, tool, write
 
 SECRETS = {"ENVKEY": "secret-of-environment", "PROFILEKEY": "secret-of-profile", "ROLEKEY": "secret-of-role"}

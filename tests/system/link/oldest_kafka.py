@@ -4,7 +4,8 @@
 import os
 
 from apache_kafka import KAFKA_TOOL, SMALL_JVM, require_kafka
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from jvm import use_zookeeper
 from rig import check, eventually, finish, matches, same
 

@@ -7,7 +7,8 @@ import re
 import shutil
 import subprocess
 
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from features import why_lacking
 from rig import TOOL, check, eventually, finish, matches, same
 from terminal_output import read_to_end

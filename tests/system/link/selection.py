@@ -2,7 +2,8 @@
 """The options that choose what a link copies, and what it deletes."""
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, matches, same
 
 east, west = Cluster("east").start(), Cluster("west").start()

@@ -9,7 +9,8 @@ import sys
 from pathlib import Path
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, matches, same
 
 sys.path.append(str(Path(__file__).parents[1] / "faults"))
@@ -19,32 +20,34 @@ FETCH, METADATA, API_VERSIONS = b"\0\1", b"\0\3", b"\0\x12"
 SETTINGS = {"offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1, "broker.demotion.enable": "false"}
 
 
-class NamedCluster(Cluster):
-    """Two brokers. The listener NAMED of broker 1 is advertised through the proxy."""
+class Name(LossyProxy):
+    """The listener NAMED of broker 1 is advertised through it."""
 
-    def __init__(self, name, settings=()):
-        super().__init__(name, 2, {**SETTINGS, **dict(settings)}, protocols={"NAMED": "PLAINTEXT"})
-        named = self.nodes[1]
-        self.proxy = LossyProxy(named.ports["NAMED"])
-        named.settings["advertised.listeners"] = f"PLAINTEXT://{named.address('PLAINTEXT')},NAMED://{self.proxy.bootstrap}"
+    def __init__(self, cluster):
+        self.other, self.named = cluster.nodes
+        super().__init__(self.named.ports["NAMED"])
+        self.named.settings["advertised.listeners"] = f"PLAINTEXT://{self.named.address('PLAINTEXT')},NAMED://{self.bootstrap}"
 
     def misdirect(self, node=None):
-        self.proxy.target_port = (node or self.nodes[0]).ports["NAMED"]
-        self.proxy.close_connections()
+        self.target_port = (node or self.other).ports["NAMED"]
+        self.close_connections()
 
     def correct(self):
-        self.proxy.target_port = self.nodes[1].ports["NAMED"]
+        self.target_port = self.named.ports["NAMED"]
 
-    def create_on(self, topic, replicas):
-        request = wire_cases.create(self.peers[0], "=" + topic, partitions=-1, replicas=-1, assignments=[(0, replicas)])
-        self.ask("CreateTopics", 3, request)
+
+def start_named(name, settings=()):
+    """Two brokers. The attribute `proxy` is the name of the second."""
+    cluster = Cluster(name, 2, {**SETTINGS, **dict(settings)}, protocols={"NAMED": "PLAINTEXT"})
+    cluster.proxy = Name(cluster)
+    return cluster.start()
 
 
 def create_link(name):
     """Broker 1 has the partition and the group, so the fetcher, the jobs and the relayed requests of a command all need it."""
-    east, west = NamedCluster(name + "-east").start(), Cluster(name + "-west").start()
+    east, west = start_named(name + "-east"), Cluster(name + "-west").start()
     for topic in "orders", "__consumer_offsets":
-        east.create_on(topic, [1])
+        east.create_on(topic, 1)
     east.write("orders", batch("a", "b", "c"))
     east.commit("billing", "orders", 1)
     matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
@@ -54,13 +57,13 @@ def create_link(name):
 
 def check_source():
     east, west = create_link("source")
-    east.misdirect()
+    east.proxy.misdirect()
     west.reaches("the status has the cause", "dr", "broker 1 of the source does not serve its partitions")
     matches("verify does not call the copy equal", "^1: ", west.link("verify dr"))
     east.write("orders", batch("d"))
     east.commit("billing", "orders", 4)
 
-    east.correct()
+    east.proxy.correct()
     check("the records are copied again", west.has_copy_of(east, "orders"))
     check("verify reaches the right broker again", eventually(lambda: west.link("verify dr").startswith("0: ")))
     west.promote("dr")
@@ -71,13 +74,13 @@ def check_source():
 
 def check_coordinator():
     """Only the group is on broker 1, so the records are copied all the same."""
-    east, west = NamedCluster("group-east").start(), Cluster("group-west").start()
-    east.create_on("orders", [0])
-    east.create_on("__consumer_offsets", [1])
+    east, west = start_named("group-east"), Cluster("group-west").start()
+    east.create_on("orders", 0)
+    east.create_on("__consumer_offsets", 1)
     east.write("orders", batch("a"))
     matches("the link is created", "^0: ", west.link(f"create dr --source {east.nodes[0].address('NAMED')} --topic orders"))
     west.await_copy("dr", east, "orders")
-    east.misdirect()
+    east.proxy.misdirect()
     west.reaches("the status has the cause", "dr", "group offsets: broker 1")
     matches("a dry run is blocked as a promotion is", "(?s)^1: .*group offsets: broker 1", west.link("promote dr --dry-run --timeout 1"))
     east.kill()
@@ -96,10 +99,10 @@ def create_stranger(name):
 def check_other_cluster():
     east, west = create_link("other")
     north = create_stranger("other-north")
-    east.misdirect(north.nodes[0])
+    east.proxy.misdirect(north.nodes[0])
     matches("verify reads no other cluster", "^1: .*seems to lead to another broker", west.link("verify dr"))
 
-    east.correct()
+    east.proxy.correct()
     east.proxy.api_key, east.proxy.next_loss, east.proxy.repeats_loss = METADATA, "close", True
     east.proxy.close_connections()
     east.write("orders", batch("d"))
@@ -117,7 +120,7 @@ def check_move_during_command():
     matches("it is paused, so that only the command fetches", "^0: ", west.link("pause dr"))
     west.reaches("the status shows the pause", "dr", "paused")
     east.proxy.api_key, east.proxy.next_loss = FETCH, "close"
-    east.proxy.on_loss = lambda: east.misdirect(north.nodes[0])
+    east.proxy.on_loss = lambda: east.proxy.misdirect(north.nodes[0])
     matches("verify stays with its cluster", "(?s)^1: .*another cluster answers", west.link("verify dr"))
     same("the Fetch was lost", None, east.proxy.next_loss)
     for cluster in east, west, north:
@@ -136,7 +139,7 @@ def check_stale_source_address():
 
     def replace_topic(value):
         east.run("topics", "--delete", "--topic", "orders")
-        east.create_on("orders", [1])
+        east.create_on("orders", 1)
         east.write("orders", batch(value))
         west.reaches("the partition is stuck", "dr", "deleted and created again")
 
@@ -164,14 +167,14 @@ def check_stale_source_address():
 
 def check_stale_name_of_one_broker():
     """The link asks its source's brokers for metadata in turn, and connects anew after each answer of the other cluster."""
-    east, west = NamedCluster("one-east").start(), Cluster("one-west").start()
+    east, west = start_named("one-east"), Cluster("one-west").start()
     north = create_stranger("one-north")
-    east.create_on("orders", [0])
+    east.create_on("orders", 0)
     east.write("orders", batch("a"))
     matches("the link has one name", "^0: ", west.link(f"create dr --source {east.proxy.bootstrap} --topic orders"))
     west.await_copy("dr", east, "orders")
     enough, looks = len(east.proxy.clients) + 10, []
-    east.misdirect(north.nodes[0])
+    east.proxy.misdirect(north.nodes[0])
     check("the link tries the stale name", eventually(lambda: looks.append(west.link("status dr")) or len(east.proxy.clients) >= enough))
     same("but it is never stuck, because another broker answers", [], [look for look in looks if "skiff link resync" in look][:1])
     matches("so resync keeps the source", "^1: .*no partition is stuck", west.link("resync dr"))
@@ -223,7 +226,7 @@ def check_stale_name_of_stopped_source():
     matches("the link gets two addresses", "^0: ", west.link(f"alter dr --source {east.proxy.bootstrap},{silent.bootstrap}"))
     silent.api_key, silent.next_loss, silent.repeats_loss = API_VERSIONS, "close", True
     silent.target_port = north.nodes[0].ports["NAMED"]
-    east.misdirect(north.nodes[0])
+    east.proxy.misdirect(north.nodes[0])
     east.kill()
     west.reaches("without its source the link meets the other cluster", "dr", "another cluster answers")
     matches("a silent address may be the source's", "^1: .*--cluster-id", west.link("resync dr"))
@@ -238,18 +241,18 @@ def check_stale_name_of_stopped_source():
 
 def check_follower():
     settings = {"inter.broker.listener.name": "NAMED", "replica.lag.time.max.ms": 2000, "min.insync.replicas": 1}
-    cluster = NamedCluster("own", settings).start()
-    cluster.create_on("orders", [1, 0])
+    cluster = start_named("own", settings)
+    cluster.create_on("orders", 1, 0)
     cluster.write("orders", batch("a"))
 
     def in_sync():
         return sorted(cluster.partitions("orders")[0]["IsrNodes"])
 
-    cluster.misdirect()
+    cluster.proxy.misdirect()
     cluster.write("orders", batch("b"))
     check("the follower leaves the ISR", eventually(lambda: in_sync() == [1]))
     check("its log has the cause", eventually(lambda: "the node there is not broker 1 of this cluster" in cluster.nodes[0].log()))
-    cluster.correct()
+    cluster.proxy.correct()
     check("the follower returns to the ISR", eventually(lambda: in_sync() == [0, 1]))
     cluster.kill()
 

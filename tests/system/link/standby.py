@@ -6,7 +6,8 @@ import urllib.error
 import urllib.request
 
 import wire_cases
-from clusters import Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import Transaction, batch
 from rig import check, eventually, finish, matches, reserve_port, same
 
 

@@ -4,7 +4,8 @@ import shutil
 import signal
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, finish, matches, same
 
 REASONS = {"cut": "lost or replaced offsets 1 to 1", "rewritten": "lost or replaced offsets 1 to 1",

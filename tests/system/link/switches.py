@@ -18,7 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import wire_cases
-from clusters import TRANSACTIONAL, Cluster, Transaction, batch
+from cluster import Cluster
+from cluster_requests import TRANSACTIONAL, Transaction, batch
 from features import why_lacking
 from rig import AUTHORIZER, TOOL, check, eventually, finish, matches, same, tool
 from terminal_output import read_to_end
@@ -1193,11 +1194,7 @@ def tiered_sites():
 
 @case
 def unclean_election():
-    west = Cluster("unclean-west", 3, {"unclean.leader.election.enable": "true", "min.insync.replicas": 1})
-    for node in west.nodes:
-        node.settings["controller.quorum.voters"] = "0@" + west.nodes[0].address("CONTROLLER")
-    for node in west.nodes[1:]:
-        node.settings.update({"process.roles": "broker", "listeners": "PLAINTEXT://" + node.address("PLAINTEXT")})
+    west = Cluster("unclean-west", 3, {"unclean.leader.election.enable": "true", "min.insync.replicas": 1}, voters=1)
     east, west = Cluster("unclean-east").start(), west.start()
     west.run("topics", "--create", "--topic", "invoices", "--replica-assignment", "1:2")
     west.end("invoices")

@@ -3,7 +3,8 @@
 import os
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, matches
 
 

@@ -4,7 +4,8 @@ import itertools
 import threading
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, matches, same
 
 

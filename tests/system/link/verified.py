@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """`skiff verify` moves between two clusters of three nodes: by a promotion, a reversal and a failover."""
-from clusters import Cluster
+from cluster import Cluster
 from rig import finish, matches
 from verifier import Verifier
 

@@ -2,7 +2,8 @@
 """The address of a source broker leads to another broker or cluster. A promotion must not take its groups for the right ones."""
 
 import wire_cases
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import AUTHORIZER, finish, jaas, matches, properties, same
 
 GROUPS = [f"group-{i}" for i in range(6)]

@@ -1,4 +1,4 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """Retention, DeleteRecords, compaction and tiering close the segments of more idle partitions at once than there are file descriptors."""
 
 import os
@@ -6,7 +6,8 @@ from pathlib import Path
 
 import wire_cases
 from caller import Caller
-from clusters import Cluster, batch
+from cluster import Cluster
+from cluster_requests import batch
 from rig import check, eventually, finish, require_programs, same
 
 require_programs("prlimit")

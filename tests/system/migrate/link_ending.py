@@ -1,4 +1,4 @@
-#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/link python3 -B
+#!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
 """An export leaves no log that ends in a link's empty batch. Skiff adopts the result, and then serves those bytes as Kafka would.
 With --kafka, Apache Kafka serves them.
 """
@@ -10,7 +10,8 @@ from pathlib import Path
 
 import wire_cases
 from apache_kafka import require_kafka
-from clusters import Cluster, Transaction, batch, split_batches
+from cluster import Cluster
+from cluster_requests import Transaction, batch, split_batches
 from rig import check, eventually, finish, matches, same, tool
 
 KAFKA = require_kafka() if "--kafka" in sys.argv else None

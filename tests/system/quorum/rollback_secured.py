@@ -7,7 +7,8 @@ All listeners need TLS and a login. The controller returns from an old copy, and
 import os
 import shutil
 
-from rig import AUTHORIZER, Node, certificate, check, eventually, finish, jaas, matches, properties, tool
+from node_process import Node
+from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, matches, properties, tool
 
 certificate("ca", "/CN=authority")
 TRUST = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt")}

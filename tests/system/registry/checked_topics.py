@@ -4,6 +4,7 @@
 import subprocess
 
 import wire_cases
+from cluster import Cluster
 from rig import AUTHORIZER, check, eventually, finish, matches, same, tool
 from visitor import RegistryNode, Visitor
 from wire_peer import Peer
@@ -25,14 +26,9 @@ TOPICS = {
 }
 
 nodes = [RegistryNode(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {"num.shards": 1 + i % 2}, node_id=i) for i in range(3)]
-BROKERS = ",".join(node.address("PLAINTEXT") for node in nodes)
-for each in nodes:
-    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
-    if each is not nodes[0]:
-        del each.settings["schema.registry.listener"]
-    each.launch()
-for each in nodes:
-    each.await_start()
+for each in nodes[1:]:
+    del each.settings["schema.registry.listener"]
+BROKERS = Cluster.of(nodes).start().address
 registry = Visitor(nodes[0])
 
 

@@ -7,7 +7,8 @@ import socket
 import subprocess
 import threading
 
-from rig import TOOL, Node, check, eventually, finish, matches, same, tool
+from node_process import Node
+from rig import TOOL, check, eventually, finish, matches, same, tool
 from visitor import MEDIA_TYPE, RegistryNode, Visitor, error_of, record
 
 node = RegistryNode("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.max.connections": 40, "schema.registry.max.bytes": 1200000,

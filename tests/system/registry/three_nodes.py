@@ -5,6 +5,7 @@ import re
 import signal
 import threading
 
+from cluster import Cluster
 from rig import check, eventually, finish, matches, same, tool
 from visitor import RegistryNode, Visitor, error_of, record
 
@@ -13,11 +14,7 @@ nodes = [RegistryNode(f"node{i}", {"PLAINTEXT": "PLAINTEXT"},
                       {"offsets.topic.replication.factor": 3, "min.insync.replicas": 2, "num.shards": 1 + i % 2, "log.cleaner.backoff.ms": 100,
                        "broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 300}, node_id=i) for i in range(3)]
 BOOTSTRAP = ("--bootstrap-server", ",".join(node.address("PLAINTEXT") for node in nodes))
-for each in nodes:
-    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
-    each.launch()
-for each in nodes:
-    each.await_start()
+Cluster.of(nodes).start()
 
 acknowledged, complaints, stop = [], [], threading.Event()  # (subject, schema, id)
 

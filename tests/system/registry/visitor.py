@@ -3,7 +3,8 @@ import http.client
 import json
 import re
 
-from rig import Node, reserve_port
+from node_process import Node
+from rig import reserve_port
 
 MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 

@@ -8,8 +8,9 @@ import sys
 
 import rig
 from caller import Caller, tls_context
-from rig import Node, check, finish, jaas, matches, properties, same, tool
-from secured import SecuredCluster
+from node_process import Node
+from rig import check, finish, jaas, matches, properties, same, tool
+from secured import secured_cluster
 from verifier import CLIENT_SETTINGS, Verifier, patiently
 
 OLD, NEW, ENDPOINT = sys.argv[1], rig.SERVER, sys.argv[2]
@@ -49,7 +50,7 @@ def must(name: str, is_good: object, shown: object = "") -> None:
 def run(*words: object, login: str = "", address: str = "", text: str = "") -> str:
     """The exit status, a colon, and the output. Without a login it runs as admin, and without an address at the site."""
     status, output = tool(
-        *words, "--bootstrap-server", address or site.bootstrap, "--command-config", login or site.admin_config, text=text
+        *words, "--bootstrap-server", address or site.address, "--command-config", login or site.client_config, text=text
     )
     return f"{status}: {output}"
 
@@ -96,12 +97,12 @@ def reaches(topic: str, time: str, goals: list[int]) -> object:
 
 def delete_topic(name: str, *settings: str) -> None:
     """A group has read 40 of its 100 records."""
-    site.skiff("topic", "create", name, "-p", 1, "-r", 3, *settings)
-    site.skiff("console-producer", "--topic", name, text=NUMBERS)
-    site.skiff("consumer-groups", "--group", name, "--topic", name, "--reset-offsets", "--to-offset", 40, "--execute")
+    site.run("topic", "create", name, "-p", 1, "-r", 3, *settings)
+    site.run("console-producer", "--topic", name, text=NUMBERS)
+    site.run("consumer-groups", "--group", name, "--topic", name, "--reset-offsets", "--to-offset", 40, "--execute")
     if settings:
         comes_to(f"{name} is only in the store", f"{name}:0:100", "get-offsets", "--topic", name, "--time", "earliest-local")
-    site.skiff("topic", "delete", name, "--yes")
+    site.run("topic", "delete", name, "--yes")
     kept.add(name)
 
 
@@ -179,7 +180,7 @@ def roll(what: str, program: str) -> None:
     check_whole_history(what)
 
 
-site = SecuredCluster(3, SETTINGS | STORE)
+site = secured_cluster(3, SETTINGS | STORE)
 security = {key: value for key, value in site.nodes[0].settings.items() if re.match(r"ssl|sasl|listener\.name|super|authorizer", key)}
 source = Node("source", dict.fromkeys(("BROKER", "CLIENT", "CONTROLLER"), "SASL_SSL"), security, OLD).start()
 for each_node in site.nodes:
@@ -191,12 +192,12 @@ rig.TOOL = OLD
 add_user("shop", all_of("shop"), all_of("moving"))
 add_user("shop", all_of("moving"), address=source.address("CLIENT"))
 add_user("copier", "--operation Read --operation DescribeConfigs --topic * --group *", address=source.address("CLIENT"))
-site.skiff("topic", "create", "private")
+site.run("topic", "create", "private")
 delete_topic("for-the-upgrade")
 delete_topic("for-the-crash", *TIERED)
 AS_SHOP = "--command-config", login_of("shop"), "--rate", "3"
-canary = Verifier("shop", "--bootstrap-server", site.bootstrap, *AS_SHOP, *(f"--topic-config={setting}" for setting in TIERED))
-mover = Verifier("moving", "--bootstrap-server", source.address("CLIENT"), "--move-to", site.bootstrap, *AS_SHOP)
+canary = Verifier("shop", "--bootstrap-server", site.address, *AS_SHOP, *(f"--topic-config={setting}" for setting in TIERED))
+mover = Verifier("moving", "--bootstrap-server", source.address("CLIENT"), "--move-to", site.address, *AS_SHOP)
 FROM_SOURCE = "--source", source.address("CLIENT"), "--source-config", login_of("copier")
 comes_to("a link is created", "created link|exists", "link", "create", "dr", *FROM_SOURCE, "--topic", "moving*", "--timeout", 60)
 check_features("the release")

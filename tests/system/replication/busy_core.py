@@ -10,25 +10,26 @@ import sys
 import time
 
 from rig import check, finish, same
-from unhealthy import IDS, Cluster
+from unhealthy import IDS, Health
 
 SECONDS = int(sys.argv[1]) if sys.argv[1:] else 600
 
 
 def changes() -> list[object]:
-    return [*(cluster.partition(i, i) for i in IDS),
+    return [*(health.partition(i, i) for i in IDS),
             *re.findall(r".*(?:demoted|is fenced|is cut off|is the active controller).*", cluster.logs())]
 
 
 os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
-cluster = Cluster("node", {}, has_proxies=False)
+health = Health("node", {}, has_proxies=False)
+cluster = health.cluster
 before = changes()
 busy = [subprocess.Popen(["timeout", "--foreground", str(SECONDS), "sh", "-c", "while :; do :; done"]) for _ in range(10)]
 waits, refused = [], 0
 try:
     while busy[0].poll() is None:
         began = time.monotonic()
-        refused += not cluster.takes_record(len(waits) % 3, 0, 60)
+        refused += not health.takes_record(len(waits) % 3, 0, 60)
         waits.append(time.monotonic() - began)
 finally:
     for process in busy:

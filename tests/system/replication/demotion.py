@@ -4,37 +4,33 @@
 Sessions outlast the test, so only a demotion can move anything.
 """
 import sys
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import check, eventually, finish
-from unhealthy import FAULTS, IDS, PROXY_FAULTS, Cluster
+from unhealthy import FAULTS, IDS, PROXY_FAULTS, Health
 
 SETTINGS = {"broker.session.timeout.ms": 600000, "replica.lag.time.max.ms": 600000, "log.flush.stall.ms": 600000,
             "log.journal.bytes": 1048576}
 FINDINGS = {"flush": "a flush takes longer", "clock": "its clock is behind"}
 
 
-def counts_one(cluster: Cluster) -> bool:
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"http://{cluster.http[cluster.controller()]}/metrics", timeout=5) as page:
-        return b"\nskiff_demoted_brokers 1\n" in page.read()
-
-
 def run(fault: str) -> dict[str, object]:
-    cluster = Cluster(fault, SETTINGS, has_proxies=fault in PROXY_FAULTS)
+    health = Health(fault, SETTINGS, has_proxies=fault in PROXY_FAULTS)
+    cluster = health.cluster
     sick = (cluster.controller() + ("--broker" in sys.argv)) % 3
     other = (sick + 1) % 3
     finding = FINDINGS.get(fault, "it is silent")
-    cluster.afflict(sick, fault)
+    health.afflict(sick, fault)
     results = {
-        "all partitions take records": eventually(lambda: all(cluster.takes_record(i, other) for i in IDS)),
-        "another node leads": eventually(lambda: cluster.partition(sick, other)["LeaderId"] != sick),
+        "all partitions take records": eventually(lambda: all(health.takes_record(i, other) for i in IDS)),
+        "another node leads": eventually(lambda: health.partition(sick, other)["LeaderId"] != sick),
         "the log says why": f"broker {sick} is demoted: 2 of 2 neighbours report that {finding}" in cluster.logs(),
-        "the metric counts it": eventually(lambda: counts_one(cluster)),
+        "the metric counts it": eventually(
+            lambda: "\nskiff_demoted_brokers 1\n" in cluster.http("/metrics", cluster.nodes[cluster.controller()])
+        ),
     }
-    cluster.heal()
-    results["healed, it is in sync and leads again"] = eventually(cluster.is_whole)
+    health.heal()
+    results["healed, it is in sync and leads again"] = eventually(health.is_whole)
     results["it was never fenced"] = f"broker {sick} is fenced" not in cluster.logs()
     cluster.kill()
     return results

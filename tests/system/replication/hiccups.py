@@ -13,8 +13,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from rig import Node, eventually, finish, require_programs, same, write
-from unhealthy import IDS, Cluster, launch
+from node_process import Node
+from rig import eventually, finish, require_programs, same, write
+from unhealthy import IDS, PROTOCOLS, Health, preload_faults
 from wire_cases import batch
 
 require_programs("kcat")
@@ -25,7 +26,7 @@ PATIENT = {**SMALL, "broker.session.timeout.ms": 600000, "replica.lag.time.max.m
 
 def numbers_in(cluster, topic, *options):
     """A broker that fears its demotion disconnects its clients, and kcat may give up then."""
-    command = ["kcat", "-q", "-b", cluster.bootstrap, "-C", "-e", "-t", topic, *options]
+    command = ["kcat", "-q", "-b", cluster.address, "-C", "-e", "-t", topic, *options]
     for _ in range(3):
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         if done.returncode == 0:
@@ -63,27 +64,28 @@ def await_more(sent):
 
 def acks_one(name, fault):
     """The producer stays with the leader that it knows, as a real one does until it gets an error."""
-    cluster = Cluster(name, PATIENT, has_proxies=fault != "flush")
+    health = Health(name, PATIENT, has_proxies=fault != "flush")
+    cluster = health.cluster
     sick, other = (cluster.controller() + 1) % 3, cluster.controller()
-    cluster.create_topic("quick", sick, *set(IDS) - {sick})
+    cluster.create_on("quick", sick, *set(IDS) - {sick})
 
     def send(number):
         records = batch([b"%d" % number], timestamp=int(time.time() * 1000))
         data = [{"Name": "quick", "PartitionData": [{"Index": 0, "Records": records}]}]
-        response = cluster.ask(sick, "Produce", 9, {"TransactionalId": None, "Acks": 1, "TimeoutMs": 30000, "TopicData": data}, 0.1)
+        response = health.ask(sick, "Produce", 9, {"TransactionalId": None, "Acks": 1, "TimeoutMs": 30000, "TopicData": data}, 0.1)
         return response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
 
     with sending(send) as acknowledged:
         await_more(acknowledged)
         if fault == "stop":  # The followers have lagged for a moment, as they often do under load.
-            cluster.afflict(sick, "inbound")
+            health.afflict(sick, "inbound")
             time.sleep(0.3)
-        cluster.afflict(sick, fault)
-        yield "its partition without acks=1 moves", True, eventually(lambda: cluster.partition(sick, other)["LeaderId"] != sick)
+        health.afflict(sick, fault)
+        yield "its partition without acks=1 moves", True, eventually(lambda: health.partition(sick, other)["LeaderId"] != sick)
         time.sleep(1)  # The hiccup outlasts the demotion.
-        cluster.heal()
-        yield "it leads that again", True, eventually(cluster.is_whole)
-    assert eventually(lambda: len(cluster.partition_of("quick", sick)["IsrNodes"]) == 3)
+        health.heal()
+        yield "it leads that again", True, eventually(health.is_whole)
+    assert eventually(lambda: len(health.partition_of("quick", sick)["IsrNodes"]) == 3)
     eventually(lambda: set(acknowledged) <= set(numbers_in(cluster, "quick")), 10)
     yield "no acknowledged record is lost", 0, len(set(acknowledged) - set(numbers_in(cluster, "quick")))
     cluster.kill()
@@ -91,27 +93,28 @@ def acks_one(name, fault):
 
 def follower(name):
     """Each relapse doubles the time for which a broker may not lead. After the sixth that is 160 s."""
-    cluster = Cluster(name, {**PATIENT, "min.insync.replicas": None}, has_proxies=False)
+    health = Health(name, {**PATIENT, "min.insync.replicas": None}, has_proxies=False)
+    cluster = health.cluster
     watcher, leader, sick = ((cluster.controller() + step) % 3 for step in IDS)
-    cluster.create_topic("pair", leader, sick)
+    cluster.create_on("pair", leader, sick)
 
     def is_in_sync():
-        return sick in cluster.partition(watcher, watcher)["IsrNodes"]
+        return sick in health.partition(watcher, watcher)["IsrNodes"]
 
     def pause():
         assert eventually(is_in_sync)
-        cluster.afflict(sick, "stop")
+        health.afflict(sick, "stop")
         assert eventually(lambda: not is_in_sync())
 
     for _ in range(6):
         pause()
-        cluster.heal()
+        health.heal()
     yield "after six pauses it rejoins an ISR of three within 10 s", True, eventually(is_in_sync, 10)
     pause()
-    yield "it stays in an ISR of two", {leader, sick}, set(cluster.partition_of("pair", watcher)["IsrNodes"])
+    yield "it stays in an ISR of two", {leader, sick}, set(health.partition_of("pair", watcher)["IsrNodes"])
     cluster.nodes[leader].abandon()
-    cluster.heal()
-    yield "and takes over from a leader that dies", True, eventually(lambda: cluster.partition_of("pair", watcher)["LeaderId"] == sick)
+    health.heal()
+    yield "and takes over from a leader that dies", True, eventually(lambda: health.partition_of("pair", watcher)["LeaderId"] == sick)
     cluster.kill()
 
 
@@ -119,24 +122,22 @@ def overload(name):
     """Three of five nodes stand still, so a fourth must fear its demotion and sends its clients away. Its follower flushes slowly, so some
     requests are always stored and not yet answered. kcat has librdkafka's defaults, without idempotence."""
     settings = {**PATIENT, "broker.demotion.timeout.ms": 3000}
-    cluster = Cluster(name, settings, has_proxies=False)
-    settings |= {"controller.quorum.voters": cluster.nodes[0].settings["controller.quorum.voters"], "process.roles": "broker"}
+    health = Health(name, settings, has_proxies=False)
+    cluster = health.cluster
     for i in (3, 4):
-        node = Node(f"{name}-{i}", {"INTERNAL": "PLAINTEXT", "CLIENT": "PLAINTEXT"}, settings, node_id=i)
-        node.settings["listeners"] = node.settings["listeners"].partition(",CONTROLLER")[0]
-        cluster.nodes.append(launch(node).await_start())
+        preload_faults(cluster.add_broker(Node(f"{name}-{i}", PROTOCOLS, settings, node_id=i))).start()
     leader, slow = cluster.nodes[3:]
-    cluster.create_topic("once", 3, 4)
+    cluster.create_on("once", 3, 4)
     write(slow.name + ".fault", "fdatasync -200 .data/")
     command = ["kcat", "-q", "-E", "-b", leader.address("CLIENT"), "-P", "-t", "once"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as producer:
         with sending(lambda number: producer.stdin.write(b"%02000d\n" % number)) as sent:  # kcat would hold shorter lines back.
             assert eventually(lambda: numbers_in(cluster, "once", "-c1"))
             for i in IDS:
-                cluster.afflict(i, "stop")
+                health.afflict(i, "stop")
             yield "the leader disconnects its clients", True, eventually(lambda: "clients are disconnected" in leader.log())
             await_more(sent)
-            cluster.heal()
+            health.heal()
     yield "the producer succeeds", 0, producer.returncode
     stored = numbers_in(cluster, "once")
     yield "no record is lost", set(), set(sent) - set(stored)
@@ -146,10 +147,11 @@ def overload(name):
 
 def slow_leader(name, files):
     """The leader's flushes take so long that it is demoted, while its followers have the batches that it has not acknowledged."""
-    cluster = Cluster(name, SMALL, has_proxies=False)
+    health = Health(name, SMALL, has_proxies=False)
+    cluster = health.cluster
     sick = (cluster.controller() + 1) % 3
     topic = f"led-by-{sick}"
-    command = ["kcat", "-q", "-E", "-b", cluster.bootstrap, "-P", "-t", topic]
+    command = ["kcat", "-q", "-E", "-b", cluster.address, "-P", "-t", topic]
     with (
         subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as producer,
         sending(lambda number: producer.stdin.write(b"%02000d\n" % number)) as sent,
@@ -159,30 +161,31 @@ def slow_leader(name, files):
         yield "the leader is demoted", True, eventually(lambda: f"broker {sick} is demoted" in cluster.logs())
         count = len(sent)
         yield "the producer goes on", True, eventually(lambda: numbers_in(cluster, topic, "-o-1", "-c1") > [count])
-        cluster.heal()
+        health.heal()
     stored = numbers_in(cluster, topic)
     yield "each record is stored once", sorted(sent), sorted(stored)
     cluster.kill()
 
 
 def storage(name, has_spare_disks):
-    cluster = Cluster(name, SMALL, has_proxies=False, has_spare_disks=has_spare_disks)
+    health = Health(name, SMALL, has_proxies=False, has_spare_disks=has_spare_disks)
+    cluster = health.cluster
 
     def takes_records():
-        return all(cluster.takes_record(i, i) for i in IDS)
+        return all(health.takes_record(i, i) for i in IDS)
 
     assert eventually(takes_records)
     for i in IDS:
-        cluster.afflict(i, "flush")
+        health.afflict(i, "flush")
     for i in IDS:
         with contextlib.suppress(OSError):
-            cluster.takes_record(i, i, 0.2)
+            health.takes_record(i, i, 0.2)
     time.sleep(12)  # The disks hang for longer than log.flush.stall.ms and broker.session.timeout.ms.
     yield "each node reports its disk", True, eventually(lambda: all("log.flush.stall.ms" in node.log() for node in cluster.nodes))
-    cluster.heal()
+    health.heal()
     yield "all partitions take records again", True, eventually(takes_records)
     yield "no node has exited", [None] * 3, [node.process.poll() for node in cluster.nodes]
-    yield "all replicas are in sync", True, eventually(lambda: all(len(cluster.partition(i, i)["IsrNodes"]) == 3 for i in IDS))
+    yield "all replicas are in sync", True, eventually(lambda: all(len(health.partition(i, i)["IsrNodes"]) == 3 for i in IDS))
     cluster.kill()
 
 

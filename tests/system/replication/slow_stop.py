@@ -2,9 +2,10 @@
 """A broker whose metadata lags behind the controller's stops only when it has applied the moves of its leaderships."""
 
 from rig import finish, matches, tool, write
-from unhealthy import Cluster
+from unhealthy import Health
 
-cluster = Cluster("slow", {"broker.demotion.enable": "false"}, has_proxies=False)
+health = Health("slow", {"broker.demotion.enable": "false"}, has_proxies=False)
+cluster = health.cluster
 slow = (cluster.controller() + 1) % 3
 node = cluster.nodes[slow]
 write(node.name + ".fault", "pwritev -300 /controller/")

@@ -19,8 +19,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 import rig
+from cluster import Cluster
 from load import Load
-from rig import TOOL, Node, check, finish, matches, properties, same, tool
+from node_process import Node
+from rig import TOOL, check, finish, matches, properties, same, tool
 from verifier import CLIENT_SETTINGS, PATIENCE_S, Verifier, patiently
 from wire_peer import Peer, ask_any
 
@@ -229,10 +231,8 @@ DATA = data_folder()
 began = time.monotonic()
 nodes = [Node(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, {**SETTINGS, "broker.rack": f"rack-{rack_of(i)}"}, node_id=i) for i in range(NODES)]
 for each_node in nodes:
-    each_node.settings["controller.quorum.voters"] = ",".join(f"{i}@{nodes[i].address('CONTROLLER')}" for i in range(VOTERS))
     each_node.settings["log.dirs"] = f"{DATA}/{each_node.name}"
-for each_node in nodes[VOTERS:]:
-    each_node.settings.update({"process.roles": "broker", "listeners": "PLAINTEXT://" + each_node.address("PLAINTEXT")})
+cluster = Cluster.of(nodes, voters=VOTERS)
 bootstrap = ",".join(node.address("PLAINTEXT") for node in nodes[:RACKS])
 start(*range(NODES))
 assert patiently(lambda: [node["state"] for node in node_list()["nodes"]] == ["up"] * NODES), node_list()
@@ -241,7 +241,7 @@ OPTIONS = "--command-config", properties("client.properties", CLIENT_SETTINGS), 
 verifier = Verifier("canary", "--bootstrap-server", bootstrap, *OPTIONS)
 for each_topic in TOPICS:
     assert patiently(lambda name=each_topic: skiff("topic", "create", name, "--partitions", PARTITIONS, "--if-not-exists")[0] == 0)
-peers = [Peer(node.address("PLAINTEXT")) for node in nodes]
+peers = cluster.peers
 load = Load(peers, TOPICS, PARTITIONS, ask_any(peers, "InitProducerId", 1, {"TransactionalId": None})["ProducerId"])
 load.start()
 clients_go_on("at the start")

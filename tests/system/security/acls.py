@@ -8,7 +8,8 @@ import struct
 import streams_member
 import wire_cases
 from caller import Caller, logged_in
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, read, same, tool
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, read, same, tool
 from wire_peer import ROOT, error_codes
 
 NO_TOPIC_RIGHT, NO_CLUSTER_RIGHT, NO_SESSION = 29, 31, 70

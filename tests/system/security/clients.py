@@ -10,7 +10,8 @@ import subprocess
 
 from apache_kafka import KAFKA_NODE, can_use
 from issuer import SigningKey, bearer_settings, key_set
-from rig import AUTHORIZER, SERVER, Node, certificate, check, finish, jaas, properties, tool, write
+from node_process import Node
+from rig import AUTHORIZER, SERVER, certificate, check, finish, jaas, properties, tool, write
 from wire_peer import ROOT
 
 BUILT, HERE = os.path.join(ROOT, "build/compat"), os.path.join(ROOT, "tests/system/security/clients")

@@ -22,7 +22,8 @@ import kmsg
 from caller import Closed, logged_in, to_base64
 from core_speed import CoreSpeed
 from large_requests import LONG, NAME, PARTITIONS, Requests
-from rig import AUTHORIZER, ROOT, Node, check, eventually, finish, jaas, matches, read, same
+from node_process import Node
+from rig import AUTHORIZER, ROOT, check, eventually, finish, jaas, matches, read, same
 from visitor import RegistryNode
 from wire_peer import APIS, SCHEMA, TOOL_APIS, error_codes, header
 

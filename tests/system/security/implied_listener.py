@@ -1,10 +1,21 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
-"""The controller listener of a config that names none has the security of the listener for brokers, and its cluster survives a full stop.
-"""
+"""The controller listener of a config that names none has the security of the listener for brokers. Its cluster survives a full stop."""
 
 import subprocess
 
-from legacy_nodes import CONTROLLER_OFFSET, OPEN_ACLS, PLAIN, TLS, Cluster, answers_stranger
+from cluster import Cluster
+from legacy_nodes import (
+    CONTROLLER_OFFSET,
+    OPEN_ACLS,
+    PLAIN,
+    TLS,
+    answers_stranger,
+    connect_strangers,
+    is_healthy,
+    open_ports,
+    survives_full_stop,
+    zookeeper_cluster,
+)
 from rig import AUTHORIZER, SERVER, certificate, check, eventually, finish, jaas, matches, same
 
 OPEN_PORTS = "warning +node 0, the controller's port, and that of zookeeper.connect: anybody is let in without TLS and SASL"
@@ -12,18 +23,17 @@ OPEN_PORTS = "warning +node 0, the controller's port, and that of zookeeper.conn
 
 def ask_doctor(cluster: Cluster) -> str:
     """A node that has just started may still be missing from the metadata, and then doctor does not examine it."""
-    assert eventually(lambda: cluster.ask("doctor")[1].count("sends clients to") == len(cluster.nodes))
-    return cluster.ask("doctor")[1]
+    assert eventually(lambda: cluster.try_to("doctor")[1].count("sends clients to") == len(cluster.nodes))
+    return cluster.try_to("doctor")[1]
 
 
 def new_cluster_with_passwords() -> None:
-    cluster = Cluster("sasl", "SASL_SSL", {**TLS, **PLAIN, **AUTHORIZER, "super.users": "User:ops"})
-    cluster.listener = "INNER"
-    cluster.login = {**TLS, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": PLAIN["sasl.jaas.config"]}
-    check("three nodes with TLS, SASL and an authorizer that allows nothing form a cluster", cluster.start())
+    cluster = zookeeper_cluster("sasl", "SASL_SSL", {**TLS, **PLAIN, **AUTHORIZER, "super.users": "User:ops"})
+    cluster.use_listener("INNER", ("ops", "pw"))
+    check("three nodes with TLS, SASL and an authorizer that allows nothing form a cluster", is_healthy(cluster.start()))
     check("the votes that they take are audited", any("the voters are 0, 1, 2" in str(node.audit()) for node in cluster.nodes))
-    same("no port of a controller serves a stranger", 0, cluster.open_ports())
-    check("they come back after a full stop", cluster.restart())
+    same("no port of a controller serves a stranger", 0, open_ports(cluster))
+    check("they come back after a full stop", survives_full_stop(cluster))
     same("and no port was open meanwhile", [], [node.name for node in cluster.nodes if "let anybody in" in node.log()[node.log_start :]])
     twin = cluster.nodes[1].config(**{"log.dirs": "twin.data", "listeners": "INNER://127.0.0.1:0"})
     said = subprocess.run([SERVER, "server", "--config", twin], capture_output=True, text=True, timeout=60, check=False).stderr
@@ -33,8 +43,11 @@ def new_cluster_with_passwords() -> None:
 
 
 def nodes_that_are_no_super_users() -> None:
-    cluster = Cluster("anonymous", "PLAINTEXT", OPEN_ACLS)
-    check("anonymous nodes come back after a full stop, if the authorizer allows everyone", cluster.start() and cluster.restart())
+    cluster = zookeeper_cluster("anonymous", "PLAINTEXT", OPEN_ACLS)
+    check(
+        "anonymous nodes come back after a full stop, if the authorizer allows everyone",
+        is_healthy(cluster.start()) and survives_full_stop(cluster),
+    )
     for node in cluster.nodes:
         node.stop()
         node.settings |= {**TLS, "ssl.client.auth": "required", "listener.security.protocol.map": "INNER:SSL,OUTER:PLAINTEXT"}
@@ -42,24 +55,24 @@ def nodes_that_are_no_super_users() -> None:
         check(f"{node.name} rejoins with TLS between brokers, before the others have it", node.start())
         if node is cluster.nodes[0]:
             matches("doctor says who keeps its ports open", OPEN_PORTS + r" \(broker [12] has PLAINTEXT", ask_doctor(cluster))
-    check("the ports close when the last one has it", eventually(lambda: cluster.open_ports() == 0))
+    check("the ports close when the last one has it", eventually(lambda: open_ports(cluster) == 0))
     users = [word for node in cluster.nodes for word in ("--allow-principal", f"User:CN={node.name}")]
-    same("an ACL makes them nodes", 0, cluster.ask("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
-    check("they come back by the ACLs that they last knew", cluster.restart())
-    cluster.stop()
+    same("an ACL makes them nodes", 0, cluster.try_to("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
+    check("they come back by the ACLs that they last knew", survives_full_stop(cluster))
+    cluster.kill()
 
 
 def change_scram_password(cluster: Cluster) -> None:
     def store(user: str, password: str) -> None:
-        assert cluster.ask("configs", "--alter", "--user", user, "--add-config", f"SCRAM-SHA-256=[password={password}]")[0] == 0
+        assert cluster.try_to("configs", "--alter", "--user", user, "--add-config", f"SCRAM-SHA-256=[password={password}]")[0] == 0
 
     store("ops", "pw")
     store("next", "new")
     for node in cluster.nodes:
         node.stop()
         node.settings["sasl.jaas.config"] = jaas("Scram", username="next", password="new")
-        check(f"{node.name} rejoins as a second user", node.start() and cluster.is_whole())
-    same("the first one is deleted", 0, cluster.ask("configs", "--alter", "--user", "ops", "--delete-config", "SCRAM-SHA-256")[0])
+        check(f"{node.name} rejoins as a second user", node.start() and is_healthy(cluster))
+    same("the first one is deleted", 0, cluster.try_to("configs", "--alter", "--user", "ops", "--delete-config", "SCRAM-SHA-256")[0])
     store("next", "newer")
     last = cluster.nodes[2]
     last.stop()
@@ -74,58 +87,63 @@ def upgraded_cluster() -> None:
         "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
         "sasl.jaas.config": jaas("Scram", username="ops", password="pw"),
     }
-    cluster = Cluster("scram", "SASL_PLAINTEXT", {**scram, **OPEN_ACLS, "super.users": "User:ops", "initial.features": "skiff.version=8"})
-    check("nodes with SCRAM form a cluster before their user is stored, and come back", cluster.start() and cluster.restart())
-    strangers = cluster.connect()
+    cluster = zookeeper_cluster(
+        "scram", "SASL_PLAINTEXT", {**scram, **OPEN_ACLS, "super.users": "User:ops", "initial.features": "skiff.version=8"}
+    )
+    check(
+        "nodes with SCRAM form a cluster before their user is stored, and come back",
+        is_healthy(cluster.start()) and survives_full_stop(cluster),
+    )
+    strangers = connect_strangers(cluster)
     check("at level 8 the ports serve nodes without a login", all(map(answers_stranger, strangers)))
     matches("the log says until when", "WARN.*let anybody in .*skiff cluster upgrade", cluster.nodes[1].log())
     matches("and so does doctor", OPEN_PORTS + r"\s+cure +[^\n]*skiff cluster upgrade", ask_doctor(cluster))
-    same("the level is raised", 0, cluster.ask("cluster", "upgrade", "--yes")[0])
-    check("the ports close without a restart", eventually(lambda: cluster.open_ports() == 0))
+    same("the level is raised", 0, cluster.try_to("cluster", "upgrade", "--yes")[0])
+    check("the ports close without a restart", eventually(lambda: open_ports(cluster) == 0))
     matches("which doctor sees", "ok +node 0, the controller's port", ask_doctor(cluster))
     check("also for connections that were open", not any(map(answers_stranger, strangers)))
-    check("the nodes come back after a full stop", cluster.restart())
+    check("the nodes come back after a full stop", survives_full_stop(cluster))
     change_scram_password(cluster)
-    cluster.stop()
+    cluster.kill()
 
 
 def upgrade_with_wrong_password() -> None:
-    cluster = Cluster("typo", "SASL_PLAINTEXT", {**PLAIN, "initial.features": "skiff.version=8"}, 2)
+    cluster = zookeeper_cluster("typo", "SASL_PLAINTEXT", {**PLAIN, "initial.features": "skiff.version=8"}, 2)
     upgrade = ["features", "upgrade", "--feature", "skiff.version=9"]
     typo = jaas("Plain", username="ops", password="typo", user_ops="pw")
     second = cluster.nodes[1]
     second.settings["sasl.jaas.config"] = typo
     cluster.nodes[0].start()  # so that it is the active controller
-    check("at level 8 a node with a wrong password joins", second.start() and cluster.is_whole())
+    check("at level 8 a node with a wrong password joins", second.start() and is_healthy(cluster))
     matches("doctor names it", r"warning +node 1, its login at the active controller has failed", ask_doctor(cluster))
-    matches("the level is not raised", "Could not upgrade.*reaches controller 0 only without them", cluster.ask(*upgrade)[1])
+    matches("the level is not raised", "Could not upgrade.*reaches controller 0 only without them", cluster.try_to(*upgrade)[1])
     second.stop()
     second.settings["sasl.jaas.config"] = PLAIN["sasl.jaas.config"]
     second.start()
-    same("it is when the password is corrected", 0, cluster.ask(*upgrade)[0])
-    check("and the cluster goes on", eventually(lambda: cluster.open_ports() == 0) and cluster.is_whole())
-    cluster.stop()
+    same("it is when the password is corrected", 0, cluster.try_to(*upgrade)[0])
+    check("and the cluster goes on", eventually(lambda: open_ports(cluster) == 0) and is_healthy(cluster))
+    cluster.kill()
 
 
 def single_node() -> None:
     wrong_login = {**PLAIN, "sasl.jaas.config": jaas("Plain", username="nobody", password="x", user_ops="pw")}
-    cluster = Cluster("single", "SASL_SSL", {**TLS, **wrong_login, **OPEN_ACLS}, 1)
-    check("a single node runs, though it could not log in at another one", cluster.start() and cluster.open_ports() == 0)
+    cluster = zookeeper_cluster("single", "SASL_SSL", {**TLS, **wrong_login, **OPEN_ACLS}, 1)
+    check("a single node runs, though it could not log in at another one", is_healthy(cluster.start()) and open_ports(cluster) == 0)
     cluster.nodes[0].stop()
     cluster.nodes[0].settings["zookeeper.connect"] = None
-    check("also without zookeeper.connect", cluster.start())
+    check("also without zookeeper.connect", is_healthy(cluster.start()))
     cluster.nodes[0].stop()
 
 
 def meeting_at_port_of_controller() -> None:
-    cluster = Cluster("taken", "PLAINTEXT", {})
+    cluster = zookeeper_cluster("taken", "PLAINTEXT", {})
     port = cluster.nodes[0].ports["INNER"] + CONTROLLER_OFFSET
     for node in cluster.nodes:
         node.settings["zookeeper.connect"] = f"localhost:{port}"
     cluster.nodes[0].start()
     matches("a controller leaves its port to zookeeper.connect", f"port {port} is in use, so the controller", cluster.nodes[0].log())
-    check("and the others join there", all(node.start() for node in cluster.nodes[1:]) and cluster.is_whole())
-    cluster.stop()
+    check("and the others join there", all(node.start() for node in cluster.nodes[1:]) and is_healthy(cluster))
+    cluster.kill()
 
 
 new_cluster_with_passwords()

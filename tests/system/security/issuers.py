@@ -10,7 +10,8 @@ import threading
 
 from caller import Caller
 from issuer import SigningKey, bearer_settings, key_set
-from rig import Node, certificate, check, eventually, finish, jaas, matches, same, tool, write
+from node_process import Node
+from rig import certificate, check, eventually, finish, jaas, matches, same, tool, write
 
 REFUSED = 58
 key = SigningKey("curve", "ES256")

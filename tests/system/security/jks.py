@@ -8,7 +8,8 @@ from pathlib import Path
 
 from apache_kafka import require_kafka
 from caller import Caller, tls_context
-from rig import SERVER, Node, certificate, check, eventually, finish, matches, openssl, properties, require_programs, same, tool, write
+from node_process import Node
+from rig import SERVER, certificate, check, eventually, finish, matches, openssl, properties, require_programs, same, tool, write
 
 require_programs("keytool")
 KAFKA = require_kafka() if "--kafka" in sys.argv else None

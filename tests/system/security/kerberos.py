@@ -14,15 +14,16 @@ import sys
 
 from apache_kafka import KAFKA_TOOL, require_kafka, with_kafka_env
 from caller import Caller, Closed
+from cluster import Cluster
 from costly_routes import exchange, log_in
 from gssapi_client import MUTUAL, Initiator
 from kdc import Kdc
 from linked_copy import check_link_login
+from node_process import Node
 from rig import (
     AUTHORIZER,
     ROOT,
     SERVER,
-    Node,
     check,
     eventually,
     finish,
@@ -249,16 +250,15 @@ def check_names():
 def check_cluster():
     """Tickets last 4 s, and sessions 2 s. The nodes take their entry from a JAAS file, and start before the KDC."""
     nodes = [new_node(f"node{i}", "brief", node_id=i) for i in range(3)]
-    voters = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(nodes))
     jaas_file = write("nodes.jaas", f"KafkaServer {{ {login('brief/localhost')} }};")
     kdc.stop()
     for node in nodes:
         node.settings = {key: value for key, value in node.settings.items() if "jaas" not in key}
-        node.settings.update({"controller.quorum.voters": voters, "connections.max.reauth.ms": 2000})
-        node.launch(
-            KRB5_CONFIG=write("other.conf", "[libdefaults]\ndns_lookup_kdc = false\n"),
-            KAFKA_OPTS=f"{JAVA_OPTIONS} -Djava.security.auth.login.config={jaas_file}",
-        )
+        node.settings["connections.max.reauth.ms"] = 2000
+    Cluster.of(nodes).launch(
+        KRB5_CONFIG=write("other.conf", "[libdefaults]\ndns_lookup_kdc = false\n"),
+        KAFKA_OPTS=f"{JAVA_OPTIONS} -Djava.security.auth.login.config={jaas_file}",
+    )
     check("a node says that the KDC is down", eventually(lambda: "Cannot contact any KDC" in nodes[0].log()))
     kdc.start()
     for node in nodes:

@@ -15,7 +15,8 @@ import urllib.request
 
 from caller import Caller
 from console_tab import ConsoleTab
-from rig import AUTHORIZER, ROOT, Node, check, eventually, finish, read, require_programs, reserve_port, same, skip_all, write
+from node_process import Node
+from rig import AUTHORIZER, ROOT, check, eventually, finish, read, require_programs, reserve_port, same, skip_all, write
 
 VERSION = "26.7.3"
 ARCHIVE = f"{ROOT}/build/keycloak/keycloak-quarkus-dist-{VERSION}.tar.gz"

@@ -4,7 +4,9 @@ import socket
 import struct
 from collections.abc import Mapping
 
-from rig import AUTHORIZER, SERVER, Node, certificate, eventually, jaas, properties, reservations, reserve_port, tool
+from cluster import Cluster
+from node_process import Node
+from rig import AUTHORIZER, SERVER, certificate, eventually, jaas, reservations, reserve_port
 
 CONTROLLER_OFFSET = 3000
 certificate("ca", "/CN=ca")
@@ -41,54 +43,39 @@ def answers_stranger(stranger: socket.socket) -> bool:
         return False
 
 
-class Cluster:
-    """Clients use a PLAINTEXT listener, and brokers one with `protocol`."""
+def zookeeper_cluster(name: str, protocol: str, settings: Mapping[str, object], count: int = 3, server: str = SERVER) -> Cluster:
+    """Clients use the PLAINTEXT listener OUTER, and brokers INNER, which has `protocol`."""
+    nodes = [Node(f"{name}{i}", {"INNER": protocol, "OUTER": "PLAINTEXT"}, {}, server, i) for i in range(count)]
+    cluster, meeting_port = Cluster.of(nodes, listener="OUTER"), reserve_port()
+    for node in nodes:
+        node.ports["INNER"] = reserve_two_ports()
+        node.settings |= dict.fromkeys(["process.roles", "controller.quorum.voters", "controller.listener.names"]) | {
+            "zookeeper.connect": f"localhost:{meeting_port}",  # not the name in the certificate
+            "listeners": f"INNER://{node.address('INNER')},OUTER://{node.address('OUTER')}",
+            "listener.security.protocol.map": f"INNER:{protocol},OUTER:PLAINTEXT",
+            "audit.log.file": f"{node.name}.audit",
+            **settings,
+        }
+    return cluster
 
-    def __init__(self, name: str, protocol: str, settings: Mapping[str, object], count: int = 3, server: str = SERVER) -> None:
-        self.meeting_port = reserve_port()
-        self.nodes = [Node(f"{name}{i}", {"INNER": protocol, "OUTER": "PLAINTEXT"}, {}, server, i) for i in range(count)]
-        for node in self.nodes:
-            node.ports["INNER"] = reserve_two_ports()
-            node.settings |= dict.fromkeys(["process.roles", "controller.quorum.voters", "controller.listener.names"]) | {
-                "zookeeper.connect": f"localhost:{self.meeting_port}",  # not the name in the certificate
-                "listeners": f"INNER://{node.address('INNER')},OUTER://{node.address('OUTER')}",
-                "listener.security.protocol.map": f"INNER:{protocol},OUTER:PLAINTEXT",
-                "audit.log.file": f"{node.name}.audit",
-                **settings,
-            }
-        self.login: dict[str, object] = {}
-        self.listener = "OUTER"
 
-    def ask(self, *words: str) -> tuple[int, str]:
-        options = ["--command-config", properties("client.properties", {"request.timeout.ms": 3000, **self.login})]
-        status, text = tool(*words, "--bootstrap-server", self.nodes[0].address(self.listener), *options)
-        return int(status), str(text)
+def is_healthy(cluster: Cluster) -> bool:
+    """Waits until all nodes serve clients and vote."""
+    return bool(eventually(lambda: cluster.try_to("health")[0] == 0))
 
-    def start(self) -> bool:
-        """Returns whether all nodes serve clients and vote."""
-        for node in self.nodes:
-            node.launch()
-        for node in self.nodes:
-            node.await_start()
-        return self.is_whole()
 
-    def is_whole(self) -> bool:
-        return bool(eventually(lambda: self.ask("health")[0] == 0))
+def survives_full_stop(cluster: Cluster) -> bool:
+    cluster.kill()
+    return is_healthy(cluster.start())
 
-    def stop(self) -> None:
-        for node in self.nodes:
-            node.process.kill()
-        for node in self.nodes:
-            node.process.wait()
 
-    def restart(self) -> bool:
-        self.stop()
-        return self.start()
+def connect_strangers(cluster: Cluster) -> list[socket.socket]:
+    """To the port of zookeeper.connect, and to that of each controller."""
+    meeting_port = int(cluster.nodes[0].settings["zookeeper.connect"].split(":")[1])
+    ports = [meeting_port, *(node.ports["INNER"] + CONTROLLER_OFFSET for node in cluster.nodes)]
+    return [socket.create_connection(("127.0.0.1", port), 30) for port in ports]
 
-    def connect(self) -> list[socket.socket]:
-        ports = [self.meeting_port, *(node.ports["INNER"] + CONTROLLER_OFFSET for node in self.nodes)]
-        return [socket.create_connection(("127.0.0.1", port), 30) for port in ports]
 
-    def open_ports(self) -> int:
-        """How many of the controllers' ports serve a stranger."""
-        return sum(map(answers_stranger, self.connect()))
+def open_ports(cluster: Cluster) -> int:
+    """How many of the controllers' ports serve a stranger."""
+    return sum(map(answers_stranger, connect_strangers(cluster)))

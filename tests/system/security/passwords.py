@@ -5,7 +5,8 @@ import os
 import re
 
 from caller import Caller, logged_in
-from rig import AUTHORIZER, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
+from node_process import Node
+from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
 PROVIDER = "org.apache.kafka.common.config.provider.{}ConfigProvider"
 PROVIDERS = {"config.providers": "file, dir,env", "config.providers.file.class": PROVIDER.format("File"),

@@ -13,7 +13,8 @@ import urllib.request
 import kmsg
 import wire_cases
 from caller import Closed, logged_in
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
 from wire_peer import SCHEMA, error_codes, header
 
 COORDINATOR_NOT_AVAILABLE, INVALID_REQUEST, POLICY_VIOLATION, SHARE_SESSION_LIMIT_REACHED = 15, 42, 44, 133

@@ -10,9 +10,9 @@ import urllib.error
 import urllib.request
 
 from caller import Caller, tls_context
+from node_process import Node
 from rig import (
     AUTHORIZER,
-    Node,
     certificate,
     check,
     eventually,

@@ -12,7 +12,8 @@ import uuid
 import wire_cases
 from apache_kafka import require_kafka
 from caller import Closed, logged_in
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, same
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, jaas, same
 from wire_peer import APIS, ROOT, SCHEMA, error_codes
 
 DENIED = {"TOPIC": 29, "GROUP": 30, "CLUSTER": 31, "TRANSACTIONAL_ID": 53, "USER": 65}
@@ -86,7 +87,9 @@ def served_apis():
         yield api, range(FIRST_VERSION.get(api, int(first)), int(last) + 1), operation, resource
 
 
-class Cluster:
+class Guarded:
+    """A node with a topic, a group and a transactional id that only admin may use."""
+
     def __init__(self, name, **server):
         users = jaas("Plain", username="admin", password="x", user_admin="x", user_nobody="x", user_viewer="x", user_sharer="x")
         self.node = Node(name, {"SASL": "SASL_PLAINTEXT", "CONTROLLER": "SASL_PLAINTEXT"}, {
@@ -198,8 +201,8 @@ def compare(ours, theirs, user, api, versions):
 
 
 KAFKA = require_kafka() if "--kafka" in sys.argv else None
-skiff = Cluster("skiff")
-kafka = Cluster("kafka", server=KAFKA) if KAFKA else None
+skiff = Guarded("skiff")
+kafka = Guarded("kafka", server=KAFKA) if KAFKA else None
 before = skiff.state()
 for name, its_versions, its_operation, its_resource in served_apis():
     # The viewer may describe everything, and do nothing else.

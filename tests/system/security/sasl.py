@@ -13,7 +13,8 @@ import time
 
 from caller import Caller, Closed, logged_in, tls_context, to_base64
 from issuer import SigningKey, bearer_settings, key_set
-from rig import AUTHORIZER, Node, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
+from node_process import Node
+from rig import AUTHORIZER, certificate, check, eventually, finish, jaas, matches, openssl, properties, read, same, tool, write
 
 REFUSED, NO_MECHANISM, OUT_OF_TURN = 58, 33, 34
 rsa, curve, later = SigningKey("rsa"), SigningKey("curve", "ES256"), SigningKey("later")

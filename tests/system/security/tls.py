@@ -14,7 +14,24 @@ import time
 import kmsg
 import wire_cases
 from caller import Caller, tls_context
-from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, matches, openssl, properties, read, reserve_port, same, tool, write
+from cluster import Cluster
+from node_process import Node
+from rig import (
+    AUTHORIZER,
+    TOOL,
+    certificate,
+    check,
+    eventually,
+    finish,
+    matches,
+    openssl,
+    properties,
+    read,
+    reserve_port,
+    same,
+    tool,
+    write,
+)
 from wire_peer import SCHEMA, header
 
 PASSWORD = "store-secret"
@@ -374,9 +391,7 @@ def removed_ca_after_restart():
     def change(node, store, path, listeners=ports):
         words = [f"listener.name.{listener}.ssl.{store}.location={path}" for listener in listeners]
         return tool("node", "config", node.settings["node.id"], *words, "-b", node.await_start().address("PLAINTEXT"))
-    for node in nodes:
-        node.settings["controller.quorum.voters"] = f"1@{first.address('CONTROLLER')},2@{second.address('CONTROLLER')}"
-        node.launch()
+    Cluster.of(nodes).launch()
     for step in ("truststore", wide), ("keystore", write("later.pem", read("node.pem"))), ("truststore", "ca.crt"):
         assert all(eventually(lambda n=node, s=step: change(n, *s)[0] == 0) for node in nodes)
     said = change(first, "truststore", write("narrow.crt", read("ca.crt")), ("ssl", "registry"))[1]
@@ -463,9 +478,7 @@ def flood():
 def wrong_host():
     settings = {**TRUST, "ssl.keystore.location": "elsewhere.pem"}
     nodes = [Node(f"misnamed{i}", {"SSL": "SSL", "CONTROLLER": "SSL"}, settings, node_id=i) for i in (1, 2)]
-    for node in nodes:
-        node.settings["controller.quorum.voters"] = ",".join(f"{i + 1}@{each.address('CONTROLLER')}" for i, each in enumerate(nodes))
-        node.launch()
+    Cluster.of(nodes).launch()
     check("a node refuses one whose certificate is for another host", eventually(lambda: "mismatch" in nodes[0].log() + nodes[1].log()))
     for node in nodes:
         node.stop()

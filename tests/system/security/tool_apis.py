@@ -4,7 +4,8 @@
 import kmsg
 import wire_cases
 from caller import Caller, Closed, logged_in
-from rig import AUTHORIZER, Node, check, eventually, finish, jaas, matches, read, same
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, jaas, matches, read, same
 from wire_peer import APIS, KEYS, SCHEMA, TOOL_APIS, header
 
 DENIED, INVALID, NO_SUCH_LINK = 31, 42, 91

@@ -4,7 +4,9 @@ import os
 import subprocess
 
 from caller import Caller, tls_context
-from rig import AUTHORIZER, TOOL, Node, certificate, check, eventually, finish, jaas, properties, same, tool
+from cluster import Cluster
+from node_process import Node
+from rig import AUTHORIZER, TOOL, certificate, check, eventually, finish, jaas, properties, same, tool
 
 certificate("ca", "/CN=authority")
 TRUST = {"ssl.truststore.location": os.path.abspath("ca.crt")}
@@ -60,11 +62,7 @@ def protocols(name):
     return f"MAIN:{name},CONTROLLER:{name}"
 
 
-for each in nodes:
-    each.settings["controller.quorum.voters"] = ",".join(f"{i}@{other.address('CONTROLLER')}" for i, other in enumerate(nodes))
-    each.launch()
-for each in nodes:
-    each.await_start()
+Cluster.of(nodes).start()
 port = nodes[0].ports["MAIN"]
 
 as_admin = ADMIN[:2]

@@ -8,7 +8,8 @@ import sys
 from pathlib import Path
 
 import wire_cases as w
-from rig import AUTHORIZER, Node, check, eventually, finish, reserve_port
+from node_process import Node
+from rig import AUTHORIZER, check, eventually, finish, reserve_port
 from wire_peer import Peer
 
 SHARE_MEMBER = Path(sys.path[0]).parent / "share" / "share_member.py"

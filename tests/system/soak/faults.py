@@ -1,4 +1,4 @@
-"""The faults of the soak. Each returns when it is over; Cluster.recover() then starts what it has left down."""
+"""The faults of the soak. Each returns when it is over; Site.recover() then starts what it has left down."""
 
 import contextlib
 import json
@@ -12,16 +12,16 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import rig
-from processes import Cluster, Node, Problem, run, terminate, wait_for
+from processes import Machine, Problem, Site, run, terminate, wait_for
 
 
 @dataclass
 class Target:
-    cluster: Cluster
-    node: Node
+    cluster: Site
+    node: Machine
     seconds: float
 
-    def others(self) -> list[Node]:
+    def others(self) -> list[Machine]:
         return [node for node in self.cluster.nodes if node is not self.node]
 
 
@@ -138,7 +138,7 @@ def reassign(target: Target) -> None:
     cluster = target.cluster
     partitions = list(cluster.end_offsets())
 
-    def move_to(nodes: list[Node]) -> None:
+    def move_to(nodes: list[Machine]) -> None:
         ids = [node.id for node in nodes]
         moves = [{"topic": topic, "partition": p, "replicas": ids[p % len(ids) :] + ids[: p % len(ids)]} for topic, p in partitions]
         plan = rig.write("plan.json", json.dumps({"version": 1, "partitions": moves}))

@@ -9,6 +9,8 @@ import urllib.parse
 from collections.abc import Callable
 
 import rig
+from cluster import Cluster
+from node_process import Node
 
 TIMEOUT_S = 180
 KEY_ID, SECRET = "tester", "not-a-secret"
@@ -82,7 +84,9 @@ class Store:
             marker = re.findall(r"<Key>([^<]+)<", page)[-1]
 
 
-class Node(rig.Node):
+class Machine(Node):
+    """A node in a network namespace, on a volume of its own."""
+
     def __init__(self, node_id: int, host: str, namespace_pid: str, server: str, store: Store) -> None:
         name = f"node{node_id}"
         self.id, self.host, self.volume = node_id, host, os.path.abspath(f"{name}.volume")
@@ -139,8 +143,7 @@ class Node(rig.Node):
     def kill(self) -> None:
         self.check_alive()
         self.should_run = False
-        self.process.kill()
-        self.process.wait()
+        super().kill()
 
     def stop(self) -> None:
         self.check_alive()
@@ -155,25 +158,23 @@ class Node(rig.Node):
         return {name: float(value) for name, value in re.findall(r"(?m)^skiff_(\w+) (\S+)$", self.http("/metrics"))}
 
 
-class Cluster:
+class Site:
+    """The cluster and its object store."""
+
     def __init__(self, subnet: str, namespace_pids: list[str], server: str) -> None:
         rig.certificate("ca", "/CN=ca")
         self.store = Store(f"{subnet}.254")
-        self.nodes = [Node(i, f"{subnet}.{i + 1}", pid, server, self.store) for i, pid in enumerate(namespace_pids)]
-        for node in self.nodes:
-            node.settings["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.address('CONTROLLER')}" for voter in self.nodes)
+        self.nodes = [Machine(i, f"{subnet}.{i + 1}", pid, server, self.store) for i, pid in enumerate(namespace_pids)]
+        self.cluster = Cluster.of(self.nodes)
         tls = {"security.protocol": "SSL", "ssl.truststore.location": os.path.abspath("ca.crt")}
         client = rig.properties("client.properties", {**tls, "max.request.size": 500_000})
-        self.client_options = ["--bootstrap-server", ",".join(node.address("CLIENTS") for node in self.nodes), "--command-config", client]
+        self.client_options = ["--bootstrap-server", self.cluster.address, "--command-config", client]
 
     def tool(self, *arguments: str) -> str:
         return run(rig.TOOL, *arguments, *self.client_options)
 
-    def controller(self) -> Node:
-        terms = [
-            (int(term), n.id) for n in self.nodes for term in re.findall(rf"node {n.id} is the active controller, term (\d+)", n.log())
-        ]
-        return self.nodes[max(terms)[1]]
+    def controller(self) -> Machine:
+        return self.nodes[self.cluster.controller()]
 
     def end_offsets(self) -> dict[tuple[str, int], int]:
         rows = re.findall(r"(?m)^(\S+):(\d+):(\d+)$", self.tool("get-offsets", "--exclude-internal-topics"))
@@ -219,7 +220,7 @@ class Cluster:
 
 
 class Verifier:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Site) -> None:
         command = [rig.TOOL, "verify", *cluster.client_options, "--rate", "40", "--record-size", "2000", "--partitions", "4"]
         command += ["--replication-factor", "3"]
         for config in ("remote.storage.enable=true", "segment.ms=15000", "local.retention.ms=15000", "retention.ms=600000"):

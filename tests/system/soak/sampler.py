@@ -10,7 +10,7 @@ from collections import Counter
 from pathlib import Path
 
 import rig
-from processes import Cluster, Node, Problem
+from processes import Machine, Problem, Site
 
 INTERVAL_S = 11  # no divisor of a round, so that samples fall on all parts of it
 HEAP_WINDOW_S = 30  # longer than the time between two samples, so that no low point is missed
@@ -24,7 +24,7 @@ def count_threads(pid: int) -> Counter[str]:
     return names
 
 
-def measure_node(node: Node) -> dict[str, float]:
+def measure_node(node: Machine) -> dict[str, float]:
     pid = node.process.pid
     metrics = node.metrics()
     status = {name: int(value) for name, value in re.findall(r"(?m)^(\w+):\s+(\d+)", rig.read(f"/proc/{pid}/status"))}
@@ -48,7 +48,7 @@ def measure_node(node: Node) -> dict[str, float]:
 
 
 class Sampler(threading.Thread):
-    def __init__(self, cluster: Cluster, spared: Node) -> None:
+    def __init__(self, cluster: Site, spared: Machine) -> None:
         super().__init__(daemon=True)
         self.cluster, self.spared, self.phase = cluster, spared, "tsan"
         self.stopping = threading.Event()

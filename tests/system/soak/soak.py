@@ -10,7 +10,7 @@ from collections.abc import Callable
 import faults
 import rig
 import samples
-from processes import Cluster, Node, Problem, Verifier, wait_for
+from processes import Machine, Problem, Site, Verifier, wait_for
 from sampler import Sampler
 
 REST_S = 15
@@ -34,7 +34,7 @@ def parse_options() -> argparse.Namespace:
 
 
 class Soak:
-    def __init__(self, options: argparse.Namespace, cluster: Cluster, verifier: Verifier) -> None:
+    def __init__(self, options: argparse.Namespace, cluster: Site, verifier: Verifier) -> None:
         self.options, self.cluster, self.verifier = options, cluster, verifier
         self.random = random.Random(options.seed)
         self.spared = self.random.choice(cluster.nodes)
@@ -72,7 +72,7 @@ class Soak:
         print(f"# {time.strftime('%T')} phase {name}")
         self.sampler.phase, self.kinds, self.undrawn, self.round_end = name, kinds, [], time.monotonic()
 
-    def draw_node(self, fault: faults.Fault, controller: Node) -> Node:
+    def draw_node(self, fault: faults.Fault, controller: Machine) -> Machine:
         node = self.random.choice([*self.cluster.nodes, controller])
         if self.sampler.phase == "last":
             if fault is faults.kill_others:
@@ -130,7 +130,7 @@ class Soak:
 def main() -> None:
     options = parse_options()
     print(f"# make soak SOAK='--minutes {options.minutes} --interval {options.interval} --seed {options.seed}'; files in {rig.WORK}")
-    cluster = Cluster(options.subnet, options.namespaces, options.tsan)
+    cluster = Site(options.subnet, options.namespaces, options.tsan)
     cluster.recover()
     verifier = Verifier(cluster)
     soak = Soak(options, cluster, verifier)

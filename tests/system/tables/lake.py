@@ -1,16 +1,16 @@
 """Nodes with a warehouse in a folder, and what their tables hold."""
 
 import contextlib
-import http.client
 import json
 import os
 from pathlib import Path
 
+from cluster import Cluster
 from pyiceberg.catalog.noop import NoopCatalog
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.table import CommitTableResponse, Table
 from pyiceberg.table.update import update_table_metadata
-from rig import Node, eventually, read, reserve_port, tool
+from rig import eventually, read
 
 LAKE = os.path.abspath("lake")
 APPEND = ("iceberg.mode=append", "iceberg.commit.ms=1000")
@@ -47,38 +47,22 @@ class OtherEngine(NoopCatalog):
         return CommitTableResponse(metadata=metadata, metadata_location=f"file://{path}")
 
 
-class Cluster:
-    def __init__(self, count):
-        common = {
-            "iceberg.warehouse": "file://" + LAKE,
-            "log.retention.check.interval.ms": 100,
-            "log.cleaner.backoff.ms": 100,
-            "auto.create.topics.enable": "false",
-            "offsets.topic.replication.factor": count,
-            "default.replication.factor": count,
-        }
-        self.nodes = [Node(f"node{i}", {"PLAINTEXT": "PLAINTEXT"}, common, node_id=i) for i in range(count)]
-        voters = ",".join(f"{i}@{node.address('CONTROLLER')}" for i, node in enumerate(self.nodes))
-        for node in self.nodes:
-            node.settings["controller.quorum.voters"] = voters
-            for name in "admin.http.listener", "schema.registry.listener":
-                node.settings[name] = f"127.0.0.1:{reserve_port()}"
-            node.launch()
-        self.bootstrap = ",".join(node.await_start().address("PLAINTEXT") for node in self.nodes)
+def start_cluster(count):
+    settings = {"iceberg.warehouse": "file://" + LAKE, "log.retention.check.interval.ms": 100, "default.replication.factor": count}
+    cluster = Cluster("node", count, settings)
+    for node in cluster.nodes:
+        node.serve_http("schema.registry.listener")
+    return cluster.start()
 
-    def try_to(self, *words, text=""):
-        return tool(*words, "-b", self.bootstrap, text=text)
 
-    def run(self, *words, text=""):
-        status, output = self.try_to(*words, text=text)
-        assert status == 0, (words, output)
-        return output
+class Tables:
+    """The tables of a cluster, as its commands and its catalog show them."""
 
-    def produce(self, topic, values, *options):
-        self.run("produce", topic, *options, text="".join(f"{value}\n" for value in values))
+    def __init__(self, cluster):
+        self.cluster = cluster
 
     def status(self, topic):
-        status, output = self.try_to("table", "status", topic, "--json")
+        status, output = self.cluster.try_to("table", "status", topic, "--json")
         return json.loads(output) if status == 0 else {}
 
     def await_status(self, topic, **wanted):
@@ -88,21 +72,8 @@ class Cluster:
     def reaches(self, topic, **wanted):
         return wanted.items() <= self.await_status(topic, **wanted).items()
 
-    def log_start(self, topic):
-        """Of partition 0."""
-        return int(self.run("get-offsets", "--topic", topic, "--partitions", 0, "--time", "earliest").split(":")[-1])
-
-    def http_address(self):
-        return next(node for node in self.nodes if node.process.poll() is None).settings["admin.http.listener"]
-
-    def ask(self, path, method="GET"):
-        with contextlib.closing(http.client.HTTPConnection(self.http_address(), timeout=60)) as connection:
-            connection.request(method, path)
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-
     def catalog(self):
-        return RestCatalog("skiff", uri=f"http://{self.http_address()}/iceberg")
+        return RestCatalog("skiff", uri=f"http://{self.cluster.http_address()}/iceberg")
 
     def rows(self, topic, **scan):
         rows = self.catalog().load_table(("kafka", topic)).scan(**scan).to_arrow().to_pylist()
@@ -110,8 +81,3 @@ class Cluster:
 
     def numbers(self, topic):
         return sorted(int(row["_kafka_value"]) for row in self.rows(topic))
-
-    def stop(self):
-        for node in self.nodes:
-            if node.process.poll() is None:
-                node.stop()

@@ -10,17 +10,19 @@ import subprocess
 import sys
 
 import wire_cases
-from lake import APPEND, LAKE, Cluster, OtherEngine, warehouse_away, workers_of
-from rig import TOOL, Node, check, eventually, finish, matches, same, tool, write
-from wire_peer import Peer, ask_any
+from lake import APPEND, LAKE, OtherEngine, Tables, start_cluster, warehouse_away, workers_of
+from node_process import Node
+from rig import TOOL, check, eventually, finish, matches, same, tool, write
+from wire_peer import ask_any
 from wire_transact import transact
 
 SHORT_RETENTION = ("retention.ms=1", "segment.ms=1", "file.delete.delay.ms=0")
 ORDER = [{"name": "id", "type": "int"}, {"name": "country", "type": "string"}]
 
-cluster = Cluster(1)
+cluster = start_cluster(1)
+tables = Tables(cluster)
 [node] = cluster.nodes
-peers = [Peer(cluster.bootstrap)]
+peers = cluster.peers
 
 
 def register(fields):
@@ -33,7 +35,7 @@ def await_retention(name):
     """Retention has looked at all topics when it has emptied one that was written after them."""
     cluster.run("topic", "create", name, *SHORT_RETENTION)
     cluster.produce(name, [1])
-    assert eventually(lambda: cluster.log_start(name) == 1)
+    assert eventually(lambda: cluster.begin(name) == 1)
 
 
 def columns_follow_the_schema():
@@ -42,21 +44,21 @@ def columns_follow_the_schema():
     cluster.produce("orders", ['{"id": 1, "country": "de"}'], "--encode", "--key", "first", "--header", "from=web")
     same("a node without tables has no worker", [], workers_of(node))
     cluster.run("topic", "config", "orders", *APPEND)
-    check("a table begins at the oldest record", cluster.reaches("orders", state="running", rows=1), node.log())
-    [entry] = cluster.catalog().load_table("kafka.orders").inspect.entries().to_pylist()
+    check("a table begins at the oldest record", tables.reaches("orders", state="running", rows=1), node.log())
+    [entry] = tables.catalog().load_table("kafka.orders").inspect.entries().to_pylist()
     check("its manifest has the size of each column", 0 < entry["readable_metrics"]["country"]["column_size"] < 200, entry)
     register([{"name": "id", "type": "long"}, ORDER[1], {"name": "amount", "type": "double", "default": 0}])
     cluster.produce("orders", ['{"id": 5000000000, "country": "fr", "amount": 2.5}'], "--encode")
     ask_any(peers, "Produce", 9, wire_cases.produce(None, 9, wire_cases.batch([b"\0\0\0\0\1\xff"]), "orders"))
-    check("the status counts a bad record", cluster.reaches("orders", rows=3, bad_rows=1, lag=0), cluster.status("orders"))
-    rows = cluster.rows("orders")
+    check("the status counts a bad record", tables.reaches("orders", rows=3, bad_rows=1, lag=0), tables.status("orders"))
+    rows = tables.rows("orders")
     expected = [(1, "de", None), (5000000000, "fr", 2.5), (None, None, None)]
     same("a column is promoted, and one is added", expected, [(row["id"], row["country"], row["amount"]) for row in rows])
     same("a row has its key and headers", ("first", [{"key": "from", "value": b"web"}]), (rows[0]["_kafka_key"], rows[0]["_kafka_headers"]))
     same("a bad row has its bytes and an error", (b"\0\0\0\0\1\xff", True), (rows[2]["_kafka_value_bytes"], bool(rows[2]["_kafka_error"])))
-    same("a filter finds its row", ["fr"], [row["country"] for row in cluster.rows("orders", row_filter="id > 1")])
+    same("a filter finds its row", ["fr"], [row["country"] for row in tables.rows("orders", row_filter="id > 1")])
     matches("the status says how to connect", f"ENDPOINT 'http://{cluster.http_address()}/iceberg'", cluster.run("table", "status"))
-    check("the metrics have the rows", eventually(lambda: 'skiff_table_rows{topic="orders"} 3' in cluster.ask("/metrics")[1]))
+    check("the metrics have the rows", eventually(lambda: 'skiff_table_rows{topic="orders"} 3' in cluster.ask_http("/metrics")[1]))
 
 
 def other_subjects_are_kept_apart():
@@ -73,8 +75,8 @@ def other_subjects_are_kept_apart():
     ]
     batch = wire_cases.batch([b"\0" + schema.to_bytes(4, "big") + data for schema, data in values])
     ask_any(peers, "Produce", 9, wire_cases.produce(None, 9, batch, "mixed"))
-    cluster.await_status("mixed", rows=4)
-    *good, unknown = cluster.rows("mixed")
+    tables.await_status("mixed", rows=4)
+    *good, unknown = tables.rows("mixed")
     same("a former name is free for another type", [(1, None), (2, None), (3, 30)], [(row["net"], row.get("amount")) for row in good])
     same("a schema that is not found makes a bad row", (999, True), (unknown["_kafka_schema_id"], bool(unknown["_kafka_error"])))
 
@@ -83,16 +85,16 @@ def only_committed_records_are_rows():
     cluster.run("topic", "create", "ledger", *APPEND)
     transact(peers, "ledger", "clerk", "commit", "abort", "commit", "open")
     cluster.produce("ledger", ["behind"])
-    cluster.await_status("ledger", rows=2, lag=0)
-    same("an open transaction holds the table up", ["commit"] * 2, [row["_kafka_value"] for row in cluster.rows("ledger")])
+    tables.await_status("ledger", rows=2, lag=0)
+    same("an open transaction holds the table up", ["commit"] * 2, [row["_kafka_value"] for row in tables.rows("ledger")])
     cluster.run("txn", "terminate", "clerk", "--yes")
-    cluster.await_status("ledger", rows=3)
-    same("aborted records are left out", ["commit", "commit", "behind"], [row["_kafka_value"] for row in cluster.rows("ledger")])
+    tables.await_status("ledger", rows=3)
+    same("aborted records are left out", ["commit", "commit", "behind"], [row["_kafka_value"] for row in tables.rows("ledger")])
 
 
 def two_writers_are_killed():
     cluster.run("topic", "create", "busy", "--partitions", 3, *APPEND)
-    command = [TOOL, "table", "run", "busy", "-b", cluster.bootstrap, "--warehouse", "file://" + LAKE]
+    command = [TOOL, "table", "run", "busy", "-b", cluster.address, "--warehouse", "file://" + LAKE]
     for first in range(0, 1000, 100):
         with subprocess.Popen(command, stdout=subprocess.DEVNULL) as other:
             for part in first, first + 50:
@@ -100,53 +102,53 @@ def two_writers_are_killed():
             other.kill()
         if first == 500:
             os.kill(eventually(lambda: workers_of(node))[0], signal.SIGKILL)
-    cluster.await_status("busy", rows=1000, lag=0)
-    same("two writers that are killed add each record once", list(range(1000)), cluster.numbers("busy"))
+    tables.await_status("busy", rows=1000, lag=0)
+    same("two writers that are killed add each record once", list(range(1000)), tables.numbers("busy"))
     matches("the node reports the end of its worker", "has ended with signal 9", node.log())
 
 
 def the_log_waits_for_the_warehouse():
     cluster.run("topic", "create", "brief", *APPEND, *SHORT_RETENTION)
-    cluster.await_status("brief", state="running")
+    tables.await_status("brief", state="running")
     with warehouse_away():
         cluster.produce("brief", range(10))
-        matches("a table says what it waits for", "mount its file system", cluster.await_status("brief", state="waiting")["reason"])
+        matches("a table says what it waits for", "mount its file system", tables.await_status("brief", state="waiting")["reason"])
         node.stop()
         node.start()
         cluster.run("table", "run", "brief", "--once", "--warehouse", "file://" + os.getcwd())
         await_retention("witness")
-        same("retention keeps what the table lacks, also after a restart and a run to another warehouse", 0, cluster.log_start("brief"))
+        same("retention keeps what the table lacks, also after a restart and a run to another warehouse", 0, cluster.begin("brief"))
         for change in ["iceberg.mode=off"], ["--unset", "iceberg.mode"], ["iceberg.hold.bytes=1MB"]:
             refusal = cluster.try_to("topic", "config", "brief", *change, "--keep-records")[1]
             matches(f"{' '.join(change)} does not release these records in silence", "would delete .* until its table has them", refusal)
         same("a larger hold needs no consent", 0, cluster.try_to("topic", "config", "brief", "iceberg.hold.bytes=1TB", "--keep-records")[0])
-    check("the table goes on by itself", cluster.reaches("brief", state="running", rows=10, missed_offsets=0), cluster.status("brief"))
+    check("the table goes on by itself", tables.reaches("brief", state="running", rows=10, missed_offsets=0), tables.status("brief"))
     lowering = cluster.try_to("topic", "config", "brief", "iceberg.hold.bytes=1GB", "--keep-records")
     same("a table that has all records gets a smaller hold without consent", 0, lowering[0])
-    check("and then retention does", eventually(lambda: cluster.log_start("brief") == 10))
+    check("and then retention does", eventually(lambda: cluster.begin("brief") == 10))
     with warehouse_away():
         cluster.run("topic", "config", "brief", "iceberg.hold.bytes=0")
         cluster.produce("brief", range(10, 15))
-        assert eventually(lambda: cluster.log_start("brief") == 15)
+        assert eventually(lambda: cluster.begin("brief") == 15)
         cluster.run("topic", "config", "brief", "--unset", "iceberg.hold.bytes")
         cluster.produce("brief", [15])
-    check("a gap is recorded", cluster.reaches("brief", rows=11, missed_offsets=5), cluster.status("brief"))
-    same("and the table goes on behind it", [*range(10), 15], cluster.numbers("brief"))
+    check("a gap is recorded", tables.reaches("brief", rows=11, missed_offsets=5), tables.status("brief"))
+    same("and the table goes on behind it", [*range(10), 15], tables.numbers("brief"))
     same("the status of the command tells of it", 1, cluster.try_to("table", "status", "brief")[0])
     matches("so does a run", "brief has missed records", cluster.run("table", "run", "brief", "--once", "--warehouse", "file://" + LAKE))
     matches("so does the doctor", "table of brief: the records of 5 offsets", cluster.try_to("doctor")[1])
-    check("and the metric", eventually(lambda: 'skiff_table_recent_gap{topic="brief"} 1' in cluster.ask("/metrics")[1]))
+    check("and the metric", eventually(lambda: 'skiff_table_recent_gap{topic="brief"} 1' in cluster.ask_http("/metrics")[1]))
 
 
 def a_warning_comes_before_the_gap():
     def is_counted(topic, count):
-        return f'skiff_table_partitions_behind{{topic="{topic}"}} {count}' in cluster.ask("/metrics")[1]
+        return f'skiff_table_partitions_behind{{topic="{topic}"}} {count}' in cluster.ask_http("/metrics")[1]
 
     settings = (APPEND[0], "iceberg.commit.ms=1h", "iceberg.hold.bytes=1000000", "segment.bytes=1048576")
     retentions = {"endless": -1, "expiring": 3600000}
     for topic, retention_ms in retentions.items():
         cluster.run("topic", "create", topic, *settings, f"retention.ms={retention_ms}")
-        cluster.await_status(topic, state="running")
+        tables.await_status(topic, state="running")
     with warehouse_away():  # a new writer visits all tables, whatever their iceberg.commit.ms
         for topic in [*retentions] * 2:
             cluster.produce(topic, ["x" * 600_000])
@@ -160,20 +162,20 @@ def a_warning_comes_before_the_gap():
 def an_empty_mount_point_gets_no_table():
     cluster.run("topic", "create", "mounted", *APPEND, *SHORT_RETENTION)
     cluster.produce("mounted", [1])
-    cluster.await_status("mounted", rows=1)
+    tables.await_status("mounted", rows=1)
     node.stop()
     with warehouse_away():
         os.mkdir(LAKE)
         node.start()
         cluster.produce("mounted", [2])
-        matches("a table that is missing stops", "Mount the warehouse", cluster.await_status("mounted", state="stopped")["reason"])
+        matches("a table that is missing stops", "Mount the warehouse", tables.await_status("mounted", state="stopped")["reason"])
         await_retention("witness3")
         os.rename(LAKE, LAKE + ".mount-point")  # at once, because the writers make empty folders in it
-    check("and goes on when it is back", cluster.reaches("mounted", rows=2, missed_offsets=0), cluster.status("mounted"))
+    check("and goes on when it is back", tables.reaches("mounted", rows=2, missed_offsets=0), tables.status("mounted"))
     os.rename(LAKE + "/kafka/mounted", LAKE + ".dropped")
-    assert eventually(lambda: "not there" in (cluster.status("mounted")["reason"] or ""))
+    assert eventually(lambda: "not there" in (tables.status("mounted")["reason"] or ""))
     cluster.run("table", "resume", "mounted")
-    check("a resumption begins a new one", cluster.reaches("mounted", state="running", rows=0), cluster.status("mounted"))
+    check("a resumption begins a new one", tables.reaches("mounted", state="running", rows=0), tables.status("mounted"))
     cluster.run("topic", "config", "mounted", "iceberg.mode=off")
     check("one that is switched off is not listed", "mounted" not in cluster.try_to("table", "status")[1])
 
@@ -196,10 +198,10 @@ def another_cluster_goes_on():
     status, output = tool("table", "run", "wiped", *once, *at_other)
     check("another cluster stops the table", status == 1 and "add --same-offsets" in output, output)
     at_standby("table", "run", "wiped", "--resume", *once)
-    same("which then takes all records of its topic", [1, 11, 12], cluster.numbers("wiped"))
+    same("which then takes all records of its topic", [1, 11, 12], tables.numbers("wiped"))
 
     cluster.run("group", "reset", "witness", "--topic", "linked", "--to", "latest", "--yes")
-    at_standby("link", "create", "standby", "--source", cluster.bootstrap, "--topic", "linked")
+    at_standby("link", "create", "standby", "--source", cluster.address, "--topic", "linked")
     assert eventually(lambda: "witness" in at_standby("group", "list"), 20), tool("link", "status", "standby", *at_other)
     check("a link leaves out the groups of tables", "skiff-table.linked" not in at_standby("group", "list"))
     at_standby("link", "failover", "standby", "--yes")
@@ -207,7 +209,7 @@ def another_cluster_goes_on():
     cluster.run("table", "run", "linked", *once)
     at_standby("produce", "linked", 12, 13, 14)
     at_standby("table", "run", "linked", "--resume", "--same-offsets", *once)
-    same("after a failover it goes on where the copy has ended", [1, 2, 3, 12, 13, 14], cluster.numbers("linked"))
+    same("after a failover it goes on where the copy has ended", [1, 2, 3, 12, 13, 14], tables.numbers("linked"))
     other.stop()
 
 
@@ -219,21 +221,21 @@ def latest_has_a_row_for_each_key():
         changes = [(str(random.randrange(30)), random.choice(["gone", str(random.random())])) for _ in range(100)]
         cluster.produce("stock", map(":".join, changes), "--key-separator", ":", "--null", "gone")
         expected = {key: value for key, value in {**expected, **dict(changes)}.items() if value != "gone"}
-        cluster.await_status("stock", lag=0)
+        tables.await_status("stock", lag=0)
         same(
             "mode latest equals a consumer's map",
             sorted(expected.items()),
-            sorted((row["_kafka_key"], row["_kafka_value"]) for row in cluster.rows("stock")),
+            sorted((row["_kafka_key"], row["_kafka_value"]) for row in tables.rows("stock")),
         )
     check("while the cleaner runs", eventually(lambda: "stock-0: compacted up to" in node.log()))
     cluster.run("topic", "create", "changes", "iceberg.mode=latest", "iceberg.commit.ms=1000", "cleanup.policy=compact")
     cluster.produce("changes", ['a:{"after": 1}', 'b:{"after": null}'], "--key-separator", ":")
-    cluster.await_status("changes", rows=2)
+    tables.await_status("changes", rows=2)
     cluster.run("topic", "config", "changes", "iceberg.value.field=after")
-    check("another value field rewrites the table", cluster.reaches("changes", rows=1), cluster.status("changes"))
+    check("another value field rewrites the table", tables.reaches("changes", rows=1), tables.status("changes"))
     cluster.run("table", "infer", "changes", "--register")
     cluster.produce("changes", ['a:{"unwrapped": 2}'], "--key-separator", ":")
-    check("a value that lacks the field deletes no row", cluster.reaches("changes", rows=1, bad_rows=1), cluster.status("changes"))
+    check("a value that lacks the field deletes no row", tables.reaches("changes", rows=1, bad_rows=1), tables.status("changes"))
     matches("new partitions come with a warning", "keeps its old row", cluster.run("topic", "add-partitions", "changes", 1))
     check("which the mode append does not need", "old row" not in cluster.run("topic", "alter", "brief", "--partitions", 2))
 
@@ -241,27 +243,27 @@ def latest_has_a_row_for_each_key():
 def a_topic_is_created_again():
     cluster.run("topic", "create", "again", *APPEND)
     cluster.produce("again", [1, 2])
-    cluster.await_status("again", rows=2)
+    tables.await_status("again", rows=2)
     cluster.run("backup", os.path.abspath("saved"), "--topic", "again")
     matches("a running table is not resumed", "is not stopped", cluster.try_to("table", "resume", "again")[1])
     cluster.run("topic", "delete", "again", "--yes")
-    same("a deleted topic keeps its table", [1, 2], cluster.numbers("again"))
-    check("which the catalog lists", ("kafka", "again") in cluster.catalog().list_tables("kafka"))
+    same("a deleted topic keeps its table", [1, 2], tables.numbers("again"))
+    check("which the catalog lists", ("kafka", "again") in tables.catalog().list_tables("kafka"))
     cluster.run("restore", os.path.abspath("saved"))
     run = ("table", "run", "again", "--warehouse", "file://" + LAKE, "--same-offsets")
     matches("--same-offsets alone resumes nothing", "no effect without --resume", cluster.try_to(*run, "--once")[1])
-    with subprocess.Popen([TOOL, "table", "resume", "again", "-b", cluster.bootstrap], stderr=subprocess.DEVNULL) as request:
-        assert eventually(lambda: cluster.status("again").get("state") != "stopped")
+    with subprocess.Popen([TOOL, "table", "resume", "again", "-b", cluster.address], stderr=subprocess.DEVNULL) as request:
+        assert eventually(lambda: tables.status("again").get("state") != "stopped")
         request.kill()
     cluster.run(*run, "--once", "--resume")
-    same("a restored topic adds no row twice, despite an older request to resume", [1, 2], cluster.numbers("again"))
+    same("a restored topic adds no row twice, despite an older request to resume", [1, 2], tables.numbers("again"))
     cluster.run("topic", "delete", "again", "--yes")
     cluster.run("topic", "create", "again", *APPEND, *SHORT_RETENTION)
     cluster.produce("again", [3])
-    matches("a new topic stops the table", "created again.*table resume again", cluster.await_status("again", state="stopped")["reason"])
+    matches("a new topic stops the table", "created again.*table resume again", tables.await_status("again", state="stopped")["reason"])
     await_retention("witness2")
     cluster.run("table", "resume", "again")
-    same("which then takes all of the new topic", [1, 2, 3], cluster.numbers("again"))
+    same("which then takes all of the new topic", [1, 2, 3], tables.numbers("again"))
 
 
 def a_resumption_outlasts_an_outage():
@@ -271,9 +273,9 @@ def a_resumption_outlasts_an_outage():
     reports = []
     for _ in range(2):
         cluster.try_to("table", "run", "moved", "--once", "--warehouse", f"file://{LAKE}.other")
-        reports.append(cluster.await_status("moved", state="stopped"))
+        reports.append(tables.await_status("moved", state="stopped"))
     same("a stopped table does not repeat its report, which could overwrite a request to resume", *reports)
-    command = [TOOL, "table", "run", "moved", "-b", cluster.bootstrap, "--warehouse", f"file://{LAKE}.new", "--commit", "1s", "--resume"]
+    command = [TOOL, "table", "run", "moved", "-b", cluster.address, "--warehouse", f"file://{LAKE}.new", "--commit", "1s", "--resume"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as runner:
         output = runner.stdout.readline()
         os.mkdir(LAKE + ".new")
@@ -284,25 +286,25 @@ def a_resumption_outlasts_an_outage():
 
 def mistakes_are_explained():
     cluster.run("topic", "create", "slow", APPEND[0], "iceberg.commit.ms=1h")
-    cluster.await_status("slow", state="running")
+    tables.await_status("slow", state="running")
     cluster.produce("slow", [1, 2])
     refusal = cluster.try_to("topic", "config", "slow", "iceberg.mode=off", "--keep-records")[1]
     matches("a table that runs and lags does not release its records in silence", "would delete .* until its table has them", refusal)
     matches("a deletion warns of a table that lags", "lacks the last 2 record", cluster.run("topic", "delete", "slow", "--yes"))
     cluster.run("topic", "config", "ledger", "iceberg.mode=latest")
-    matches("a mode cannot change", "has the mode append", cluster.await_status("ledger", state="stopped")["reason"])
+    matches("a mode cannot change", "has the mode append", tables.await_status("ledger", state="stopped")["reason"])
     cluster.run("topic", "create", "uncompacted", "iceberg.mode=latest")
-    matches("latest needs compaction", "cleanup.policy=compact", cluster.await_status("uncompacted", state="stopped")["reason"])
+    matches("latest needs compaction", "cleanup.policy=compact", tables.await_status("uncompacted", state="stopped")["reason"])
     for value, words in ("30", "below a day"), ("30d", "would delete .* rows of its table"):
         refusal = cluster.try_to("topic", "config", "orders", "iceberg.retention.ms=" + value, "--keep-records")[1]
         matches(f"iceberg.retention.ms={value} is not taken in silence", words, refusal)
     matches("internal topics have no tables", "internal topics", cluster.try_to("topic", "config", "__consumer_offsets", APPEND[0])[1])
-    status, text = cluster.ask("/iceberg/v1/namespaces/kafka/tables/orders", "DELETE")
+    status, text = cluster.ask_http("/iceberg/v1/namespaces/kafka/tables/orders", "DELETE")
     same("the catalog is read-only", (403, "ForbiddenException"), (status, json.loads(text)["error"]["type"]))
-    text = cluster.ask("/iceberg/v1/namespaces/kafka%1Forders/tables/snapshots")[1]
+    text = cluster.ask_http("/iceberg/v1/namespaces/kafka%1Forders/tables/snapshots")[1]
     same("Spark gets the error after which it tries a metadata table", "NoSuchTableException", json.loads(text)["error"]["type"])
     for name in "none", "..", "%2E%2E%2Fkafka%2Forders", "a%00b":
-        same(f"there is no table {name}", 404, cluster.ask("/iceberg/v1/namespaces/kafka/tables/" + name)[0])
+        same(f"there is no table {name}", 404, cluster.ask_http("/iceberg/v1/namespaces/kafka/tables/" + name)[0])
     for setting, words in {
         "warehouse=/var/lake": "three slashes",
         "namespace=A.b": "small letters",
@@ -358,7 +360,7 @@ def plain_json_may_be_of_an_older_version() -> None:
     same(
         "plain JSON is read with the newest version that accepts it",
         [(1, None, None, False), (1, 1, None, False), (1, 1, 1, False), (None, None, None, True)],
-        [(row["a"], row["b"], row["c"], bool(row["_kafka_error"])) for row in cluster.rows("visits")],
+        [(row["a"], row["b"], row["c"], bool(row["_kafka_error"])) for row in tables.rows("visits")],
     )
 
 
@@ -371,7 +373,7 @@ def only_a_snapshot_that_is_left_can_hide_a_rollback() -> None:
     def add_rows(topic, count):
         cluster.produce(topic, range(count))
         run_once(topic)
-        return OtherEngine("other").take(cluster.catalog().load_table(("kafka", topic)))
+        return OtherEngine("other").take(tables.catalog().load_table(("kafka", topic)))
 
     def expire_history(table):
         old = [each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]

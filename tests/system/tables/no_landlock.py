@@ -5,7 +5,7 @@ import ctypes
 import errno
 import struct
 
-from lake import APPEND, Cluster
+from lake import APPEND, start_cluster
 from rig import check, eventually, finish, same
 
 LANDLOCK_CREATE = 444
@@ -24,10 +24,10 @@ def hide_landlock() -> None:
 
 
 hide_landlock()
-cluster = Cluster(1)
+cluster = start_cluster(1)
 [node] = cluster.nodes
 check("a node without workers says nothing", "Landlock" not in node.log())
-same("the console works", [200, 200], [cluster.ask("/topics")[0] for _ in range(2)])
+same("the console works", [200, 200], [cluster.ask_http("/topics")[0] for _ in range(2)])
 same("with one warning", 1, node.log().count("workers can read every file"))
 cluster.run("topic", "create", "orders", *APPEND)
 check("a table has its own", eventually(lambda: "writer of tables can read and change every file" in node.log()))

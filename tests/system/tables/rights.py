@@ -9,12 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from lake import APPEND, LAKE, workers_of
 from pyiceberg.catalog.rest import RestCatalog
 from rig import check, eventually, finish, jaas, matches, properties, read, same, tool, write
-from secured import SecuredCluster, Visitor, is_in_memory
+from secured import Visitor, is_in_memory, secured_cluster
 
 TABLES = "/iceberg/v1/namespaces/kafka/tables"
 TOKENS = "/iceberg/v1/oauth/tokens"
 
-cluster = SecuredCluster(1, {"iceberg.warehouse": "file://" + LAKE, "iceberg.command.config": os.path.abspath("writer.properties")})
+cluster = secured_cluster(1, {"iceberg.warehouse": "file://" + LAKE, "iceberg.command.config": os.path.abspath("writer.properties")})
 login = {"sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas("Plain", username="writer", password="writer-secret")}
 trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": os.path.abspath("ca.crt")}
 properties("writer.properties", {"security.protocol": "SASL_SSL", **trust, **login})
@@ -25,11 +25,11 @@ guest = Visitor(node, X_Skiff_Token=None)
 
 
 def allow(user, operation, *resource):
-    cluster.skiff("acls", "--add", "--allow-principal", "User:" + user, "--operation", operation, *resource)
+    cluster.run("acls", "--add", "--allow-principal", "User:" + user, "--operation", operation, *resource)
 
 
 def status():
-    return json.loads(cluster.skiff("table", "status", "pay", "--json"))
+    return json.loads(cluster.run("table", "status", "pay", "--json"))
 
 
 def bearer(user):
@@ -44,13 +44,13 @@ def seen_by(token):
 
 
 def the_writer():
-    cluster.skiff("topic", "create", "pay", *APPEND)
-    cluster.skiff("produce", "pay", "100")
+    cluster.run("topic", "create", "pay", *APPEND)
+    cluster.run("produce", "pay", "100")
     check("a writer without rights says which it needs", eventually(lambda: "needs Read on the topic" in node.log()), node.log())
     matches(
         "the doctor reports it",
         "table of pay: no writer has reported",
-        tool("doctor", "-b", cluster.bootstrap, "-c", cluster.admin_config)[1],
+        tool("doctor", "-b", cluster.address, "-c", cluster.client_config)[1],
     )
     same("nothing is exported", [], os.listdir(LAKE))
     allow("writer", "Read", "--group", "skiff-table.", "--resource-pattern-type", "prefixed")
@@ -82,9 +82,9 @@ def the_catalog():
         answers = pool.map(lambda visitor: visitor.ask(TABLES, Authorization=token)[0], [Visitor(node) for _ in range(48)])
         same("requests from many threads wait for their turn", {200}, set(answers))
     check("the login is in the audit log", cluster.audit(event="http", operation="Login", principal="User:viewer"))
-    cluster.skiff("topic", "delete", "pay", "--yes")
+    cluster.run("topic", "delete", "pay", "--yes")
     same("the table of a deleted topic keeps its rights", (["pay"], 200), seen_by(token))
-    cluster.skiff("acls", "--remove", "--force", "--allow-principal", "User:viewer", "--operation", "Read", "--topic", "pay")
+    cluster.run("acls", "--remove", "--force", "--allow-principal", "User:viewer", "--operation", "Read", "--topic", "pay")
     same("until they are withdrawn", ([], 404), seen_by(token))
 
 
@@ -93,24 +93,24 @@ def the_export() -> None:
     config = properties("exporter.properties", {"security.protocol": "SASL_SSL", **trust, **viewer})
 
     def says(*words: str) -> str:
-        return "{} {}".format(*tool("topic", *words, "-b", cluster.bootstrap, "-c", config))
+        return "{} {}".format(*tool("topic", *words, "-b", cluster.address, "-c", config))
 
     for operation in "Create", "Describe", "AlterConfigs":
         allow("viewer", operation, "--topic", "wages")
     refusal = "^1 .*needs the Read permission"
     matches("a new topic gets no table from a user who may not read it", refusal, says("create", "wages", *APPEND))
-    cluster.skiff("topic", "create", "wages")
+    cluster.run("topic", "create", "wages")
     matches("nor does one that exists", refusal, says("config", "wages", *APPEND))
-    cluster.skiff("topic", "config", "wages", *APPEND, "iceberg.value.field=public")
+    cluster.run("topic", "config", "wages", *APPEND, "iceberg.value.field=public")
     matches("nor does its table get more fields", refusal, says("config", "wages", "--unset", "iceberg.value.field"))
     matches("settings that stay as they are pass", "^0 ", says("config", "wages", *APPEND, "segment.ms=1d"))
     matches("the table can be turned off", "^0 ", says("config", "wages", "iceberg.mode=off", "--yes"))
     allow("viewer", "Read", "--topic", "wages")
     matches("and with Read, on", "^0 ", says("config", "wages", *APPEND))
-    cluster.skiff("topic", "create", "bonus", *APPEND)
+    cluster.run("topic", "create", "bonus", *APPEND)
     allow("viewer", "Read", "--topic", "bonus")
     for verb, *options in ["status"], ["run", "--once", "--warehouse", "file://" + LAKE]:
-        output = tool("table", verb, "bonus", *options, "-b", cluster.bootstrap, "-c", config)[1]
+        output = tool("table", verb, "bonus", *options, "-b", cluster.address, "-c", config)[1]
         matches(f"`table {verb}` names the permission that it lacks", "needs DescribeConfigs", output)
 
 
@@ -118,7 +118,7 @@ def the_tokens() -> None:
     def statuses(*tokens: str) -> list[int]:
         return [guest.ask(TABLES, Authorization=token)[0] for token in tokens]
 
-    cluster.skiff("user", "create", "ann", text="ann-secret")
+    cluster.run("user", "create", "ann", text="ann-secret")
     assert eventually(lambda: Visitor(node).log_in("ann", "ann-secret") == 200)
     ann, admin, viewer = map(bearer, ("ann", "admin", "viewer"))
     changed = [ann[:i] + ("B" if ann[i] == "A" else "A") + ann[i + 1 :] for i in range(len("Bearer "), len(ann), 2)]
@@ -127,7 +127,7 @@ def the_tokens() -> None:
     node.settings["sasl.jaas.config"] = node.settings["sasl.jaas.config"].replace("viewer-secret", "another")
     cluster.start()
     same("tokens outlast a restart, but not their password", [200, 200, 401], statuses(ann, admin, viewer))
-    cluster.skiff("user", "delete", "ann", "--yes")
+    cluster.run("user", "delete", "ann", "--yes")
     same("nor their user", [401], statuses(ann))
     node.stop()
     os.remove(node.settings["log.dirs"] + "/controller/catalog-key")

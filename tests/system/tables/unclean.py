@@ -3,13 +3,14 @@
 Also tables whose logs have the same end after such an election as before it.
 """
 
-from lake import APPEND, LAKE, Cluster
+from lake import APPEND, LAKE, Tables, start_cluster
 from rig import eventually, finish, matches, same
 
 MODES = "append", "latest"  # also the names of topics whose logs grow back to the same end
 UNCLEAN = "--replica-assignment", "0:1", "unclean.leader.election.enable=true", "min.insync.replicas=1"
 
-cluster = Cluster(3)
+cluster = start_cluster(3)
+tables = Tables(cluster)
 first, second, _ = cluster.nodes
 
 
@@ -26,7 +27,6 @@ def produce_to_quiet_topics(value: int) -> None:
         cluster.produce(mode, [value], "--key", "only")
 
 
-cluster.run("cluster", "wait")
 cluster.run("topic", "create", "events", *UNCLEAN)
 for name in MODES:
     cluster.run("topic", "create", name, *UNCLEAN, "cleanup.policy=compact")
@@ -41,7 +41,7 @@ await_leader(1)
 cluster.produce("events", [3])
 produce_to_quiet_topics(3)
 matches("other records at the same offsets stop a table", "stopped: partition 0 has lost its records", write_quiet_tables()[0][1])
-same("and in mode latest they replace its rows", [3], cluster.numbers("latest"))
+same("and in mode latest they replace its rows", [3], tables.numbers("latest"))
 cluster.run("table", "run", "events", "--once", "--warehouse", "file://" + LAKE)
 second.stop()
 first.start()
@@ -49,17 +49,17 @@ await_leader(0)
 second.start()
 cluster.produce("events", [4])
 cluster.run("topic", "config", "events", *APPEND)
-matches("the table stops, and warns", "may differ below that offset", cluster.await_status("events", state="stopped")["reason"])
+matches("the table stops, and warns", "may differ below that offset", tables.await_status("events", state="stopped")["reason"])
 matches("so does the resumption", "may differ below that offset", cluster.run("table", "resume", "events"))
-cluster.await_status("events", rows=3)
+tables.await_status("events", rows=3)
 same(
     "the topic has a record that the table lacks",
     ("1\n2\n4\n", [1, 3, 4]),
-    (cluster.run("consume", "events", "-e"), cluster.numbers("events")),
+    (cluster.run("consume", "events", "-e"), tables.numbers("events")),
 )
 status, output = cluster.try_to("table", "status", "events")
 matches("which the status reports", "^1 .*events: the table may lack records", f"{status} {output}")
 matches("and the doctor", "table of events: the table may lack records", cluster.try_to("doctor")[1])
-same("no offset counts as deleted", 0, cluster.status("events")["missed_offsets"])
+same("no offset counts as deleted", 0, tables.status("events")["missed_offsets"])
 cluster.stop()
 finish()

@@ -2,14 +2,10 @@
 """`skiff verify` goes on checking transactions after the committed offset of its pipeline has gone back."""
 
 import signal
-import sys
-from pathlib import Path
 
+from cluster import Cluster
 from rig import check, eventually, finish
 from verifier import Verifier
-
-sys.path.append(str(Path(__file__).parents[1] / "link"))
-from clusters import Cluster
 
 cluster = Cluster("node").start()
 verifier = Verifier("rewound", "--bootstrap-server", cluster.address, "--partitions", "1")

@@ -5,7 +5,8 @@ import struct
 import sys
 from pathlib import Path
 
-from rig import Node, check, eventually, finish, matches
+from node_process import Node
+from rig import check, eventually, finish, matches
 from verifier import Verifier
 from wire_peer import Peer, decode_request
 

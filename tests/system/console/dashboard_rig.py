@@ -1,17 +1,16 @@
-"""What the cases share: the cluster that lib.sh has started, HTTP to its nodes, records and groups in it, and TAP."""
+"""What browser.py, routes.py and screenshot.py share: three nodes without security, HTTP to them, records and groups."""
 import http.client
 import json
-import pathlib
-import re
 import subprocess
-import sys
 import time
 import traceback
 
 import wire_cases
-from wire_peer import ROOT, Peer, error_codes
+from cluster import Cluster
+from rig import check, eventually, require_programs
+from wire_peer import error_codes
 
-DIR = pathlib.Path(sys.argv[1])
+require_programs("kcat")
 PATIENCE_S = 60
 MARKUP = '<img src=x onerror="window.ran=1"></td><script>window.ran=1</script>\'\\/?#%&'
 HOUR_AGO_MS = int(time.time() - 3600) * 1000
@@ -22,12 +21,11 @@ def run(*command, stdin=b""):
     return subprocess.run([str(word) for word in command], input=stdin, stdout=subprocess.PIPE, check=True, timeout=2 * PATIENCE_S).stdout
 
 
-def cluster(*words):
-    return run(f"{ROOT}/deploy/local-cluster.sh", *words, "--dir", DIR).decode().strip()
-
-
-BOOTSTRAP = cluster("bootstrap")
-PEERS = [Peer(address) for address in BOOTSTRAP.split(",")]
+# Node 0 lets HTTP write records and make changes, node 1 read records, and node 2 has the default.
+cluster = Cluster("node", 3, {"offsets.topic.num.partitions": 3, "auto.create.topics.enable": None, "log.cleaner.backoff.ms": None})
+cluster.nodes[0].settings |= {"admin.http.records": "write", "admin.http.changes": "true", "admin.http.hosts": "one.example, Two.example"}
+cluster.nodes[1].settings["admin.http.records"] = "read"
+BOOTSTRAP, PEERS = cluster.start().address, cluster.peers
 
 
 def same(actual, expected):
@@ -36,15 +34,13 @@ def same(actual, expected):
 
 def until(condition):
     """Returns the first true result."""
-    deadline = time.monotonic() + PATIENCE_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "waited in vain"
-        time.sleep(0.1)
+    result = eventually(condition, PATIENCE_S)
+    assert result, "waited in vain"
     return result
 
 
 def address(node):
-    return re.findall(r"HTTP on (\S+):", (DIR / f"{node}/log").read_text(errors="replace"))[-1]
+    return cluster.http_address(cluster.nodes[node])
 
 
 def begin(path, body=None, node=0, headers=None, method=None):
@@ -93,17 +89,12 @@ def kcat(*words, stdin=b""):
 
 
 def run_cases(scope):
-    """Runs the functions named case_... in their order, on one cluster. Returns the exit status."""
-    has_failed = False
+    """Runs the functions named case_... in their order, on one cluster."""
     for name, case in list(scope.items()):
-        if not name.startswith("case_"):
-            continue
-        title = "dashboard: " + name[len("case_"):].replace("_", " ")
-        try:
-            case()
-            print("ok -", title)
-        except Exception:
-            has_failed = True
-            print("not ok -", title)
-            traceback.print_exc(file=sys.stdout)
-    return int(has_failed)
+        if name.startswith("case_"):
+            try:
+                case()
+                failure = None
+            except Exception:
+                failure = traceback.format_exc()
+            check(name.removeprefix("case_").replace("_", " "), not failure, failure)

@@ -5,7 +5,9 @@ import shlex
 import threading
 from pathlib import PurePath
 
-from rig import Node, jaas, tool
+from cluster import Cluster
+from node_process import Node
+from rig import jaas
 
 STEERING_PORT = 9000  # stand-ins/docker
 
@@ -29,25 +31,17 @@ def node(node_id, settings, **ports):
     return made
 
 
-class Cluster(http.server.HTTPServer):
+class Containers(http.server.HTTPServer):
+    """Starts the nodes, and stands in for Docker."""
+
     def __init__(self, *nodes):
         super().__init__(("127.0.0.1", STEERING_PORT), Steering)
         self.nodes = {each.settings["node.id"]: each for each in nodes}
-        self.bootstrap = ["--bootstrap-server", nodes[0].address("BROKERS")]
         for each in nodes:
-            each.settings["controller.quorum.voters"] = ",".join(f"{i}@{n.address('CONTROLLER')}" for i, n in self.nodes.items())
             for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic"):
                 each.settings |= {f"{topic}.replication.factor": min(len(nodes), 3), f"{topic}.num.partitions": 5}
-            each.launch()
-        for each in nodes:
-            each.await_start()
+        self.admin = Cluster.of(nodes).start().run
         threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def admin(self, command, *arguments):
-        status, output = tool(command, *self.bootstrap, *arguments)
-        if status:
-            raise RuntimeError(output)
-        return output
 
     def add_user(self, name, bits, password):
         entry = f"SCRAM-SHA-{bits}=[password={password}]"
@@ -69,7 +63,7 @@ class Cluster(http.server.HTTPServer):
                 target = self.nodes[int(service.removeprefix("kafka-"))]
                 if verb == "stop":
                     target.stop()
-                if verb == "start" and target.process.poll() is not None:
+                if verb == "start" and not target.is_running():
                     target.launch()
                 return target.log() if verb == "logs" else ""
         raise RuntimeError(f"no stand-in for docker {words}")
