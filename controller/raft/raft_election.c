@@ -2,7 +2,7 @@
  *
  * A follower campaigns for one of two reasons:
  *
- *  - Silence: it has heard nothing from the leader for controller.quorum.fetch.timeout.ms and up to half as much again.
+ *  - Silence: it has heard nothing from the leader for the fetch timeout and up to half as much again.
  *
  *  - Evidence: its connection to the leader broke. Then it waits for its rank times RAFT_RANK_DELAY_US, so that the follower
  *    with the longest log campaigns first and the others vote for it.
