@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The console, performance and dump tools beside Apache Kafka's, on the same cluster and files: stdout and exit status are equal.
-# docs/start/differences-from-kafka.md lists the differences.
+# docs/reference/kafka-differences.md lists the differences.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)

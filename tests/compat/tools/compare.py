@@ -14,7 +14,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 KAFKA_TOOL = HERE.parent / "kafka-tool.sh"
 CLASSES = dict(re.findall(r"kafka-([a-z-]+)\) echo (\S+)", KAFKA_TOOL.read_text()))
 
-# What each difference that docs/start/differences-from-kafka.md lists leaves to compare.
+# What each difference that docs/reference/kafka-differences.md lists leaves to compare.
 DIFFERENCES = {
     "order": lambda text: "\n".join(sorted(" ".join(sorted(re.split(r"[ ,{}\[\]()]", line))) for line in text.split("\n"))),
     "moment": lambda text: re.sub(r"\b\d{13} {16}\t\d+ *|\b\d{13}\b|\d+ ms ago *|(?<=LagTimeMs:) +-?\d+", "TIME", text),
@@ -75,9 +75,9 @@ def compare(jvm, line, before, after):
 
 
 def main():
-    manual = (HERE.parents[2] / "docs/start/differences-from-kafka.md").read_text()
+    manual = (HERE.parents[2] / "docs/reference/kafka-differences.md").read_text()
     failures = sum(f"| {name} |" not in manual for name in DIFFERENCES if name != "moment")  # any two calls differ in their times
-    print("not ok" if failures else "ok", "- tools: docs/start/differences-from-kafka.md lists each difference")
+    print("not ok" if failures else "ok", "- tools: docs/reference/kafka-differences.md lists each difference")
     around = {"<": "", ">": ""}
     with open("java.log", "w") as log, contextlib.closing(Jvm(log)) as jvm:
         for line in (HERE / "calls.txt").read_text().splitlines():
