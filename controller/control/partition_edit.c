@@ -5,6 +5,7 @@
 #include "common/config/config.h"
 #include "common/mutant.h"
 #include "controller/control/feature_control.h"
+#include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/demotion.h"
 #include "controller/metadata/image_deleted.h"
@@ -25,6 +26,7 @@ void partition_edit_begin(struct partition_edit *edit, const struct control *con
     *edit = (struct partition_edit){.image = image,
                                     .offline = control->offline,
                                     .logs = log_reports_get(control->logs, topic, partition),
+                                    .reach = control->reach,
                                     .unclean_recovery_us = control->settings->unclean_recovery_ms * 1000,
                                     .wall_ms = control->wall_ms,
                                     .refusals = &control->refusals,
@@ -144,7 +146,7 @@ static bool is_less_demoted(const struct partition_edit *edit, int32_t broker_id
     return demotion_of(edit->image, broker_id).level < demotion_of(edit->image, other_id).level;
 }
 
-/* The first of the least demoted replicas that may lead and are among `candidates`. */
+/* The first of the least demoted replicas that may lead and are among `candidates`; a silent one only if all of them are. */
 static int32_t first_of(const struct partition_edit *edit, struct node_ids candidates)
 {
     struct node_ids replicas = state_replicas(&edit->after);
@@ -152,7 +154,7 @@ static int32_t first_of(const struct partition_edit *edit, struct node_ids candi
     for (uint32_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.ids[i];
         if (!node_ids_contain(candidates, id) || !may_lead(edit, id)) continue;
-        if (demotion_of(edit->image, id).level == DEMOTION_NONE) return id;
+        if (demotion_of(edit->image, id).level == DEMOTION_NONE && !reach_is_silent(edit->reach, id)) return id;
         if (best == NO_LEADER || is_less_demoted(edit, id, best)) best = id;
     }
     return best;
@@ -299,6 +301,7 @@ static bool has_better_leader(const struct partition_edit *edit)
 {
     if (!edit->wants_preferred && !edit->replaces_demoted) return false;
     int32_t best = first_of(edit, state_isr(&edit->after)), leader = edit->after.leader;
+    if (reach_is_silent(edit->reach, best)) return false;
     return (edit->wants_preferred && best == edit->after.replicas[0] && best != leader) ||
            (edit->replaces_demoted && is_less_demoted(edit, best, leader));
 }
@@ -377,6 +380,8 @@ static const char *why_not_elected(const struct partition_edit *edit, int32_t br
     if (is_offline(edit, broker_id)) return "has it in a log directory that failed";
     if (may_lead(edit, broker_id) && edit->after.leader != NO_LEADER && is_less_demoted(edit, edit->after.leader, broker_id))
         return "is demoted";
+    if (may_lead(edit, broker_id) && edit->after.leader != NO_LEADER && reach_is_silent(edit->reach, broker_id))
+        return "does not reach the active controller";
     if (may_lead(edit, broker_id))
         return edit->after.leader == NO_LEADER ? "may lack acknowledged records, and unclean election is off" : "is not in sync";
     if (broker->fenced) return "is fenced";

@@ -10,7 +10,8 @@
  *  E2  A replica that may have lost data leaves both ISR and ELR.
  *
  *  E3  The leader is active (unfenced, not shutting down) and in the ISR. If there is no such replica, an active one of the ELR leads, and
- *      becomes the whole ISR. Within each of the two, demoted brokers come last (controller/metadata/demotion.h).
+ *      becomes the whole ISR. Within each of the two, demoted brokers come last (controller/metadata/demotion.h). Just before them
+ *      come silent ones (reach.h), which would not learn that they lead. A leader that can stay never gives way to a silent broker.
  *
  *  E4  If there is none either, and unclean election is allowed, an active replica leads: of those that have reported their logs
  *      (log_reports.h), the one with the longest log of the newest epoch. It becomes the whole ISR, and the partition is marked as
@@ -62,6 +63,7 @@ struct partition_edit {
     const struct image *image;
     const struct told_replicas *offline;  /* replicas that may not lead */
     const struct partition_reports *logs; /* may be NULL */
+    const struct reach *reach;            /* may be NULL */
     int64_t unclean_recovery_us, wall_ms;
     const struct refusal_log *refusals;
     const struct image_topic *topic;

@@ -194,6 +194,16 @@ int32_t reach_next_cut_off(struct reach *reach, uint32_t alive_count, uint32_t *
 
 /* ---- what is known --------------------------------------------------------------------------------------------------- */
 
+void reach_expect(struct reach *reach, int32_t node_id) { (void)node_of(reach, node_id); }
+
+bool reach_is_silent(const struct reach *reach, int32_t node_id)
+{
+    const struct reach_node *node = reach ? find_reach_node(reach, node_id) : NULL;
+    if (!node || node->state == REACH_RETURNING) return false;
+    bool was_probed = node->state != REACH_HEARD || node->pause_us > 0;
+    return was_probed || node->heard_us == NEVER;
+}
+
 bool reach_is_cut_off(const struct reach *reach, int32_t node_id)
 {
     const struct reach_node *node = reach ? find_reach_node(reach, node_id) : NULL;

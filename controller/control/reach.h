@@ -82,7 +82,10 @@ int32_t reach_next_question(const struct reach *reach, int32_t witness, uint32_t
 /* The next node that has become cut off, or -1. `alive_count` nodes are alive, including the silent one. *witnesses of them got no answer
  * from it. */
 int32_t reach_next_cut_off(struct reach *reach, uint32_t alive_count, uint32_t *witnesses, int64_t now_us);
-/* False when `reach` is NULL. */
+/* The node has had the time to find this controller. If it has sent nothing yet, it counts as silent until it does. */
+void reach_expect(struct reach *reach, int32_t node_id);
+/* Whether this controller misses the node, which the others may still reach. Both are false when `reach` is NULL. */
+bool reach_is_silent(const struct reach *reach, int32_t node_id);
 bool reach_is_cut_off(const struct reach *reach, int32_t node_id);
 bool reach_has_cut_off(const struct reach *reach);
 /* Whether the node has kept a watch since this controller became active, or is cut off. Otherwise its version may have no watches. */

@@ -228,6 +228,10 @@ void sessions_on_balance(struct env_timer *timer, int64_t)
     struct controller_node *node = CONTAINER_OF(timer, struct controller_node, balance_timer);
     node->is_balance_due = false;
     log_reports_expire(&node->log_reports, &node->image);
+    /* Not earlier, or the first elections of a new controller would all choose its own broker. */
+    const struct image_broker *broker = NULL;
+    for (uint32_t at = 0; (broker = image_next_broker(&node->image, &at));)
+        if (!broker->fenced && broker->id != node->config.raft.node_id) reach_expect(&node->reach, broker->id);
     operation_submit(operation_create(node, &BALANCE, NULL, SIZE_MAX));
 }
 

@@ -191,7 +191,9 @@ static void answer_watchers(struct controller_node *node, int64_t now_us)
 
 void watch_on_word(struct controller_node *node, int32_t node_id, bool is_watching, int64_t now_us)
 {
-    if (node_id == node->config.raft.node_id || !reach_on_word(&node->reach, node_id, is_watching, now_us)) return;
+    if (node_id == node->config.raft.node_id) return;
+    if (reach_is_silent(&node->reach, node_id)) sessions_balance_soon(node, now_us); /* elections may have passed it over */
+    if (!reach_on_word(&node->reach, node_id, is_watching, now_us)) return;
     log_line(env_logger(node->env), LOG_INFO, "controller", "broker %d is reachable again", node_id);
 }
 

@@ -138,6 +138,69 @@ START_TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_tak
 }
 END_TEST
 
+static int32_t leader_seen_by(const struct fixture *f, int32_t node) { return partition_seen_by(f, node)->leader; }
+
+static bool is_led_by_absent(void *context) { return leader_seen_by(context, absent) == absent; }
+
+/* With one broken link it is neither cut off nor demoted, and stays in the ISR. But it would not learn that it leads, so the partition
+ * would stand still until its session ends. */
+START_TEST(a_broker_that_has_lost_the_controller_gets_its_preferred_partition_only_afterwards)
+{
+    struct fixture *f = fixture_create_nodes("auto.leader.rebalance.enable=true", 3);
+    int32_t controller = active_controller_but(f, -1), third = (controller + 2 - _i) % 3;
+    absent = (controller + 1 + _i) % 3;
+    fixture_create_topic_on(f, "idle", (int32_t[]){third, absent, controller}, 3);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    fixture_connect_to(f, third);
+    ck_assert_int_eq(fixture_reassign(f, "idle", (int32_t[]){absent, third, controller}, 3), KAFKA_NONE);
+    sim_net_partition(f->sim, 1u << absent, 1u << controller);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    ck_assert_int_eq(leader_seen_by(f, controller), third);
+    ck_assert_int_eq(produce_error_at(f, third, 0), KAFKA_NONE);
+    sim_net_heal(f->sim);
+    ck_assert(sim_wait(f->sim, is_led_by_absent, f, 6 * SIM_SECOND));
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(a_broker_that_has_lost_the_controller_is_the_last_to_succeed_a_leader)
+{
+    struct fixture *f = fixture_create_nodes("", 3);
+    int32_t controller = active_controller_but(f, -1), third = (controller + 2) % 3;
+    absent = (controller + 1) % 3;
+    fixture_create_topic_on(f, "idle", (int32_t[]){third, absent, controller}, 3);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    sim_net_partition(f->sim, 1u << absent, 1u << controller);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    fixture_connect_to(f, third);
+    ck_assert_int_eq(fixture_reassign(f, "idle", (int32_t[]){absent, controller}, 2), KAFKA_NONE);
+    sim_run_for(f->sim, SIM_SECOND);
+    ck_assert_int_eq(leader_seen_by(f, controller), controller);
+    fixture_end(f);
+}
+END_TEST
+
+/* The broker has kept no watch at this controller, so it cannot fall silent there. */
+START_TEST(a_new_controller_gives_no_preferred_partition_to_a_broker_that_it_has_not_heard_of)
+{
+    struct fixture *f = fixture_create_nodes("auto.leader.rebalance.enable=true\nbroker.demotion.enable=false", 5);
+    int32_t former = active_controller_but(f, -1), leader = (former + 2) % 5;
+    absent = (former + 1) % 5;
+    fixture_create_topic_on(f, "idle", (int32_t[]){leader, absent}, 2);
+    sim_run_for(f->sim, 5 * SIM_SECOND);
+    fixture_connect_to(f, leader);
+    ck_assert_int_eq(fixture_reassign(f, "idle", (int32_t[]){absent, leader}, 2), KAFKA_NONE);
+    sim_node_pause(f->nodes[absent].host.node);
+    sim_net_partition(f->sim, 1u << former, 31u & ~(1u << former));
+    AWAIT(active_controller_but(f, former) >= 0);
+    sim_run_for(f->sim, 4 * SIM_SECOND);
+    ck_assert_int_eq(leader_seen_by(f, leader), leader);
+    sim_node_resume(f->nodes[absent].host.node);
+    ck_assert(sim_wait(f->sim, is_led_by_absent, f, 6 * SIM_SECOND));
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -145,6 +208,9 @@ int main(void)
         TEST_LOOP(a_replaced_leader_does_not_judge_offsets_and_sequences, 0, 9),
         TEST_LOOP(a_leader_judges_offsets_again_when_its_controller_only_paused, 0, 3),
         TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_takes_for_needless),
+        TEST_LOOP(a_broker_that_has_lost_the_controller_gets_its_preferred_partition_only_afterwards, 0, 2),
+        TEST(a_broker_that_has_lost_the_controller_is_the_last_to_succeed_a_leader),
+        TEST(a_new_controller_gives_no_preferred_partition_to_a_broker_that_it_has_not_heard_of),
     };
     return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
 }
