@@ -43,7 +43,7 @@ LONG_GROUPS := system deploy containers sim mutants upgrade static threads soak 
 LONG_system = $(ON_RELEASE) $(SYSTEM_RUN) TEST_SLOTS=4 $(SCALE_RUN) $(ON_ASAN) $(SYSTEM_RUN_ASAN)
 
 ON_PACKAGES = $(call after,MODE=release deb dist image $(DEPLOY_NEEDS))
-LONG_deploy = $(ON_PACKAGES) $(DEPLOY_RUN) $(DEPLOY_RUN_ALONE)
+LONG_deploy = $(ON_PACKAGES) $(DEPLOY_RUN)
 LONG_containers = $(ON_PACKAGES) TEST_SLOTS=4 $(CONTAINERS_RUN)
 LONG_costs = $(ON_PACKAGES) SKIFF_SERVER=$(PACKAGED) tests/bench/instructions.py
 

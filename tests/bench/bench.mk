@@ -15,6 +15,12 @@ bench-record-checks: all $(B)/record-checks
 	tests/bench/record_checks.sh
 bench-link: all $(B)/load
 	$(MEASURED) tests/bench/link.py
+bench-busy-core: all $(B)/disk-fault.so
+	tests/bench/busy_core.py
+bench-console: all
+	tests/bench/console_scan.py
+bench-request-percentage: all $(B)/limits
+	tests/bench/request_percentage.sh
 bench-packages: packages
 	tests/bench/packages.sh
 bench-tables: all
@@ -29,4 +35,5 @@ bench bench-link bench-security bench-tables check-instructions: $(if $(SKIFF_SE
 MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
 	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.py
-.PHONY: check-instructions bench bench-tools bench-link bench-packages bench-security bench-tables bench-record-checks
+.PHONY: check-instructions bench bench-tools bench-link bench-packages bench-security bench-tables bench-record-checks \
+        bench-busy-core bench-console bench-request-percentage

@@ -18,7 +18,7 @@ DEPLOY_RUN += $(call system,ansible/example ansible/roles ansible/secure backup/
                 $(addprefix install/,package testcontainers fresh_clone arm64)) $(call stores,stores_long other_stores)
 DEPLOY_RUN_RELEASED += $(call system,ansible/cluster runbook/jobs runbook/alerts)
 DEPLOY_RUN += $(call system,verify/chaos verify/coordinator_outage verify/memory verify/mistakes verify/stalled_clients \
-                verify/rewound_pipeline replication/busy_core)
+                verify/rewound_pipeline)
 COMPAT_RUN += $(call system,verify/kafka registry/confluent security/keycloak security/clients \
                 $(addprefix migrate/,with_kafka kafka_4_4 dynamic_quorum streams_group from_zookeeper))
 CHECK_RUN_ASAN += $(call system,cli/records cli/reading cli/apply cli/reports cli/answers cli/same_facts)
@@ -40,15 +40,13 @@ CHECK_RUN += $(filter-out $(LISTED) %/costs.py %/transactions_cut_off.sh,$(SYSTE
 # With arguments, at their full length, or as root.
 CHECK_RUN += 'tests/system/security/costs.py Metadata OffsetFetch InitProducerId ShareFetch RenewDelegationToken DeleteTopics /cluster /groups' \
              'tests/system/security/costs.py Batches'
-# It counts the node's CPU time during a ping, which includes the time for which the test itself waits for a core.
-DEPLOY_RUN_ALONE += 'tests/system/security/costs.py --all'
+DEPLOY_RUN += 'tests/system/security/costs.py --all'
 DEPLOY_RUN += 'AMNESIA_ROUNDS=50 tests/system/replication/amnesia.sh' \
               'LIMITS_FRAME_BYTES=1000000 tests/system/handlers/request_limits.sh' 'BUDGET_ROUNDS=10 tests/system/net/request_budget.sh' \
               'CUT_OFF_ROUNDS=10 tests/system/replication/cut_off.sh' tests/system/disks/file_systems.sh \
               'CUT_OFF_ROUNDS=10 tests/system/transactions/transactions_cut_off.sh'
 CHECK_RUN += 'tests/system/console/records.py three_bad with_markup few_rights no_script'
 DEPLOY_RUN += 'RECORDS=1000000 tests/system/console/records.py three_bad'
-CHECK_RUN += 'tests/system/replication/busy_core.py 5'
 DEPLOY_RUN += 'tests/system/cli/find_and_send.py 1000000' $(call system,cli/share_state cli/list_gaps)
 DEPLOY_RUN += 'tests/system/replication/demotion.py --broker'
 COMPAT_RUN += 'tests/system/cli/tool_inputs.py --kafka' 'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh'
@@ -58,7 +56,7 @@ COMPAT_RUN += 'tests/system/security/rights.py --kafka' 'tests/system/security/j
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call system,$(addprefix security/,tls jks sasl issuers) registry/one_node \
                 console/routes cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
 SYSTEM_RUN_ASAN += $(call system,security/transition cli/send_again)
-THREADS_RUN += 'SHARDS_BUILD=tsan tests/system/server/shards.sh' SKIFF_BUILD=tsan $(call system,console/sign_on console/acting)
+THREADS_RUN += SKIFF_BUILD=tsan $(call system,server/shards console/sign_on console/acting)
 
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
@@ -75,11 +73,13 @@ $(foreach name,contract call,$(call program, store-$(name), tests/system/store/s
 STORE_PROGRAMS := $(B)/store-contract $(B)/store-call
 ASAN_NEEDS += $(STORE_PROGRAMS)
 DEPLOY_NEEDS += $(STORE_PROGRAMS)
-# Preloaded into nodes whose disks fail on demand.
-CHECK_NEEDS += $(B)/disk-fault.so
+# Preloaded into nodes whose disks fail on demand, or whose turns are measured.
+CHECK_NEEDS += $(B)/disk-fault.so $(B)/turn-meter.so
 $(B)/disk-fault.so: tests/system/disks/disk_fault.c
+$(B)/turn-meter.so: tests/system/security/turn_meter.c
+$(B)/disk-fault.so $(B)/turn-meter.so:
 	$(BEGIN_CC)
-	$(Q)$(CC) -std=c23 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $< -ldl
+	$(Q)$(CC) -std=c23 -O2 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -fvisibility=hidden -o $@ $(filter %.c,$^) -ldl
 released-build:
 	@tests/system/released/build.sh
 

@@ -193,6 +193,33 @@ START_TEST(nodes_that_all_starve_keep_their_clients)
 }
 END_TEST
 
+/* As on one core beside many busy processes: each node runs for a millisecond, and then waits for up to 300. */
+START_TEST(nodes_that_wait_for_a_busy_core_keep_their_leaderships)
+{
+    static const char *const topics[] = {"led", "followed", "idle"};
+    begin("", 3, _i);
+    produce(sick, "led", 0);
+    produce(next, "followed", 0);
+    produce(third, "idle", 0);
+    const int64_t index = broker_node_image(f->broker)->index;
+    for (int32_t record = 3; record < 30; record++) {
+        send_record((sick + record) % 3, topics[record % 3], record / 3);
+        for (int32_t i = 0; i < 3; i++) sim_node_pause(f->nodes[i].host.node);
+        for (int32_t turn = 0; turn < 30; turn++) {
+            sim_run_for(f->sim, ((turn * 37L) + (record * 53L)) % 100 * SIM_MS);
+            sim_node_resume(f->nodes[turn % 3].host.node);
+            sim_run_for(f->sim, SIM_MS);
+            sim_node_pause(f->nodes[turn % 3].host.node);
+        }
+        for (int32_t i = 0; i < 3; i++) sim_node_resume(f->nodes[i].host.node);
+        ck_assert_int_eq(await_error(), KAFKA_NONE);
+    }
+    /* Each demotion, fence, change of an ISR and new controller would be in the metadata log. */
+    ck_assert_int_eq(broker_node_image(f->broker)->index, index);
+    fixture_end(f);
+}
+END_TEST
+
 START_TEST(one_broken_link_demotes_nobody)
 {
     begin("", 3, _i);
@@ -225,6 +252,7 @@ int main(void)
         TEST_LOOP(a_broker_whose_clock_is_behind_only_follows, 0, 3),
         TEST_LOOP(trouble_that_all_share_demotes_nobody, 0, 3),
         TEST_LOOP(nodes_that_all_starve_keep_their_clients, 0, 3),
+        TEST_LOOP(nodes_that_wait_for_a_busy_core_keep_their_leaderships, 0, 3),
         TEST_LOOP(one_broken_link_demotes_nobody, 0, 3),
         TEST_LOOP(settings_delay_or_prevent_a_demotion, 0, 9),
     };

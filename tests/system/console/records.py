@@ -11,14 +11,13 @@ import json
 import os
 import pathlib
 import struct
-import subprocess
 import time
 import zlib
 from urllib.parse import quote, urlencode
 
 from console_tab import MARKUP, ConsoleTab
-from record_rig import ORDER, PAYMENTS, api, append, ask, cluster, content, create, equal, order, run_cases, skiff, stored
-from rig import TOOL, require_programs, write
+from record_rig import ORDER, PAYMENTS, api, append, cluster, content, create, equal, order, run_cases, skiff, stored
+from rig import require_programs, write
 from secured import PLAIN_USERS
 from wire_transact import transact
 
@@ -85,29 +84,6 @@ def fill_orders():
         skiff("produce", "orders", "--encode", "--key-separator", "\\t", "--header", "source=web", text=lines)
 
 
-def check_rate_beside_consume():
-    def seconds_of(work):
-        began = time.monotonic()
-        work()
-        return time.monotonic() - began
-
-    def scan():
-        page = {"previous": "latest"}
-        while page["previous"]:
-            page = ask("/topics/orders/records", filter="value.total > 999", backward=1, to=page["previous"], scan_ms=1000)
-
-    consume = [TOOL, "consume", "orders", "--exit-at-end", "-b", cluster.address, "-c", cluster.client_config]
-    for _ in range(3):  # a busy machine may disturb one of the two
-        of_scan, of_consume = (
-            seconds_of(scan),
-            seconds_of(lambda: subprocess.run(consume, stdout=subprocess.DEVNULL, stderr=log, check=True)),
-        )
-        print(f"# the scan takes {of_scan:.2f} s, and consume {of_consume:.2f} s")
-        if of_scan <= 2 * of_consume:
-            return
-    raise AssertionError("the scan is too slow")
-
-
 def case_three_bad_records_are_found_and_one_is_corrected():
     visit("orders", "25 records, the newest first")
     tab.check_screens("records-list")
@@ -129,8 +105,6 @@ def case_three_bad_records_are_found_and_one_is_corrected():
     tab.activate("Show it")
     tab.sees("1 record, the oldest first", "bad-0", '"status": "PAID"')
     assert BAD not in tab.text()
-    if RECORDS >= 1_000_000:  # fewer would measure the start of the processes
-        check_rate_beside_consume()
 
 
 def case_a_long_search_shows_progress_and_stops():

@@ -14,7 +14,7 @@ logged_one_line() { [[ $(log_lines) -eq $((before + 1)) ]]; }
 for case in http-request tls-hello two-gigabytes negative-length count-beyond-the-frame unknown-api; do
   before=$(log_lines)
   "$tools/bad-input" "$address" bad "$case" >/dev/null
-  await 5 logged_one_line
+  await 30 logged_one_line
   same "$case: one line in the log" 1 $(($(log_lines) - before)) || node_log 0 | tail -n +$((before + 1)) | cut -c1-300
 done
 

@@ -67,11 +67,10 @@ check "under nohup it goes on" "$probe" ready 1 "localhost:$port"
 # ---- the first message of a new group --------------------------------------------------------------------------------
 if command -v kcat >/dev/null; then
   echo hello | kcat -q -b "localhost:$port" -P -t kept
-  began=${EPOCHREALTIME/./}
   said=$(timeout 30 kcat -q -b "localhost:$port" -G readers -c 1 -X auto.offset.reset=earliest kept)
-  took=$(((${EPOCHREALTIME/./} - began) / 1000))
   same "a group reads" hello "$said"
-  check "without waiting for a second member ($took ms)" test "$took" -lt 2500
+  check "without waiting for a second member" shows ' group.initial.rebalance.delay.ms=0 ' \
+    "$skiff" configs --bootstrap-server "localhost:$port" --describe --broker 0 --all
   timeout 30 kcat -q -b "localhost:$port" -G $'gr\xfcn' -c 1 -X client.id=$'M\xfcller' -X auto.offset.reset=earliest kept >"$work/latin"
   "$skiff" consumer-groups --bootstrap-server "localhost:$port" --list >"$work/listed"
   check "a group named in Latin-1 is listed as UTF-8" shows '^gr.*n$' iconv -f UTF-8 -t UTF-8 "$work/listed"

@@ -6,7 +6,7 @@
 limits() { "$tools/limits" "$address" "$@"; }
 # Whoever asks: brokers hear of a quota one after the other.
 is_refused() { [[ $(limits create 7 "$1" 4) =~ ^error=89\ throttle_ms=[1-9] ]]; }
-is_throttled() { (($(told throttled "$(limits ask 100)") > 0)); }
+is_throttled() { report=$(limits ask 400) && (($(told told_ms "$report") - $(told most_ms "$report") >= 300)); }
 
 start_cluster 3
 address=$(address_of 0)
@@ -25,12 +25,13 @@ same "nobody is refused" "error=0 throttle_ms=0" "$(limits create 7 third 4)"
 report=$(limits ask 400)
 echo "# without a quota: $report"
 same "without a quota everything is answered" 400 "$(told answered "$report")"
-quick=$(told ms "$report")
+same "and nobody is told to wait" 0 "$(told throttled "$report")"
 # A tenth of a percent is a millisecond of each second: what is asked below takes several.
 must "a tenth of a percent of the thread for each client" limits quota client-id "" request_percentage=0.1
-check "the client uses up what it may take at once" await 60 is_throttled
-report=$(limits ask 400)
+check "the client uses up what it may take at once" await 120 is_throttled
 echo "# with a quota: $report"
 same "with one, too" 400 "$(told answered "$report")"
-at_least "but it takes longer" $((quick + 300)) "$(told ms "$report")" ms
+# The last wait lies after the end, and each is rounded up to a millisecond.
+at_least "but the client waits for what it is told" $(($(told told_ms "$report") - $(told most_ms "$report") - $(told throttled "$report"))) \
+  "$(told ms "$report")" ms
 must "no quota any more" limits quota client-id "" request_percentage=

@@ -28,25 +28,26 @@ must "the cluster takes records" await 30 takes_records ""
 must "each node leads a partition" await 30 all_lead
 
 replaced_by() { ! grep -qw "$1" <<<"$(leaders $((($1 + 1) % 3)))"; } # NODE: it leads nothing
-cut_and_measure() { # NODE WHAT
-  local node=$1 what=$2 began moved acked
+count_lines() { cat "$work"/[012]/log | grep -cE "$1"; } # REGEX
+has_more_lines() { (($(count_lines "$1") > $2)); }       # REGEX COUNT-BEFORE
+# The controller gives these verdicts only while a broker's session lasts. test_controller_sessions.c has the bound of 1.5 s.
+cut_and_measure() { # NODE WHAT VERDICTS
+  local node=$1 what=$2 verdict="broker $1 is ($3)" began before
   sleep 1 # a quiet second between two faults: what is measured is one of them
-  began=$(now_ms)
+  began=$(now_ms) before=$(count_lines "$verdict")
   cut_off "$node"
-  await 20 replaced_by "$node"
-  moved=$(($(now_ms) - began))
-  await 20 takes_records "$node"
-  acked=$(($(now_ms) - began))
-  echo "# $what: others lead after $moved ms, all partitions have taken records after $acked ms"
-  check "$what: replaced in 1.5 s and a little for a busy machine" test "$moved" -le 3000
-  check "$what: records are taken long before the session of 9 s ends" test "$acked" -le 5000
+  check "$what: others lead" await 20 replaced_by "$node"
+  echo "# $what: replaced after $(($(now_ms) - began)) ms"
+  check "$what: before its session ends" await 20 has_more_lines "$verdict" "$before"
+  check "$what: all partitions take records" await 60 takes_records "$node"
   mend "$node"
   must "$what: it is back and leads again" await 40 all_lead
 }
 for ((round = 0; round < rounds; round++)); do
   active=$(controller)
-  cut_and_measure $(((active + 1) % 3)) "a broker"
-  cut_and_measure "$(controller)" "the active controller"
+  cut_and_measure $(((active + 1) % 3)) "a broker" "cut off"
+  # After a slow election, the probes that led to it are too old to count.
+  cut_and_measure "$(controller)" "the active controller" "cut off|demoted"
 done
 
 # Clients still reach a broker that has lost only the active controller. It must not go on telling them that it leads.

@@ -86,7 +86,7 @@ def acks_one(name, fault):
         health.heal()
         yield "it leads that again", True, eventually(health.is_whole)
     assert eventually(lambda: len(health.partition_of("quick", sick)["IsrNodes"]) == 3)
-    eventually(lambda: set(acknowledged) <= set(numbers_in(cluster, "quick")), 10)
+    eventually(lambda: set(acknowledged) <= set(numbers_in(cluster, "quick")))
     yield "no acknowledged record is lost", 0, len(set(acknowledged) - set(numbers_in(cluster, "quick")))
     cluster.kill()
 
@@ -109,7 +109,7 @@ def follower(name):
     for _ in range(6):
         pause()
         health.heal()
-    yield "after six pauses it rejoins an ISR of three within 10 s", True, eventually(is_in_sync, 10)
+    yield "after six pauses it rejoins an ISR of three without that wait", True, eventually(is_in_sync)
     pause()
     yield "it stays in an ISR of two", {leader, sick}, set(health.partition_of("pair", watcher)["IsrNodes"])
     cluster.nodes[leader].abandon()

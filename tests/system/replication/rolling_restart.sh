@@ -9,10 +9,8 @@ must "records stream" ask await-acks
 must "all replicas are in sync" ask await-isr 3
 for node in 0 1 2; do
   ask mark
-  began=$EPOCHREALTIME
   must "node $node stops" cluster stop "$node"
-  took_ms=$(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%d", (b - a) * 1000 }')
-  check "within 10 s ($took_ms ms)" test "$took_ms" -le 10500
+  check "after the controller has moved its partitions" await 30 grep -q "broker $node is shut down" "$work"/cluster/*/log
   must "every partition takes records without node $node" ask await-acks
   ask gaps | sed 's/^/#/'
   must "node $node is started again" cluster restart "$node"

@@ -92,14 +92,16 @@ class RouteBench:
         return peak
 
     def measure(self, *request):
-        """The longest ping in the node's CPU time, the memory of node and worker, and the status."""
-        for _ in self.bench.tries():
-            pending, held, of_workers = self.pool.submit(exchange, *request), 0, 0
+        """The longest turn of the node, the memory of node and worker, and the status."""
+
+        def work():
+            pending, of_workers = self.pool.submit(exchange, *request), 0
             while concurrent.futures.wait([pending], 0.002).not_done:
-                held, of_workers = max(held, self.bench.ping_ms()), max(of_workers, self.workers_peak_mb())
-            if held <= self.held_ms_max:
-                break
-        return held, self.bench.take_peak_mb() + of_workers, pending.result()[0].status
+                of_workers = max(of_workers, self.workers_peak_mb())
+            return of_workers, pending.result()[0].status
+
+        held, (of_workers, status) = self.bench.longest_turn_ms(work)
+        return held, self.bench.take_peak_mb() + of_workers, status
 
     def try_route(self, address, route, cases, users):
         results = []

@@ -11,27 +11,25 @@ import os
 import pathlib
 import re
 import resource
+import signal
 import subprocess
 import sys
-import threading
-import time
 
 import costly_batches
 import costly_routes
 import kmsg
 from caller import Closed, logged_in, to_base64
-from core_speed import CoreSpeed
 from large_requests import LONG, NAME, PARTITIONS, Requests
 from node_process import Node
 from rig import AUTHORIZER, ROOT, check, eventually, finish, jaas, matches, read, same
+from turns import TurnMeter
 from visitor import RegistryNode
-from wire_peer import APIS, SCHEMA, TOOL_APIS, error_codes, header
+from wire_peer import APIS, SCHEMA, TOOL_APIS, Peer, error_codes, header
 
 MEMORY_MB = 512
 HELD_MS_MAX = 100
 ACLS = 200_000
-TRIES = 3  # a ping also waits while this process has no core
-SLOW_CORE_WAIT_S = 1200 if "--all" in sys.argv else 60  # for all requests together
+TRIES = 5  # a turn also pays for what the host does meanwhile, such as finding memory for a new page
 IS_FULL = "--all" in sys.argv
 # A request is costliest just below a limit of its entries.
 COUNTS = (990, 9_900, 49_000, 99_000, 149_000) if IS_FULL else (9_900, 49_000)
@@ -45,6 +43,10 @@ def succeed(caller, api, version, request):
     answer = eventually(attempt)
     assert answer, f"{api}: {str(attempt.last)[:1000]}"
     return answer
+
+
+def receive_frame(caller):
+    return caller.receive(int.from_bytes(caller.receive(4), "big"))
 
 
 def add_acls(admin):
@@ -97,38 +99,32 @@ class Bench:
             "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "log.flush.policy": "os",
             "delegation.token.secret.key": "x", "auto.create.topics.enable": "false", "audit.log.file": "audit.log",
             **(costly_routes.settings() if kind is Node else {}),
-        }).start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M")
-        self.pid = self.node.process.pid
+        })
+        self.meter = TurnMeter(self.node)
+        self.pid = self.node.start(KAFKA_HEAP_OPTS=f"-Xmx{MEMORY_MB}M").process.pid
         if LIMIT_FILE:
             LIMIT_FILE.with_name("cgroup.procs").write_text(str(self.pid))
         resource.prlimit(self.pid, resource.RLIMIT_DATA, (4 * MEMORY_MB << 20,) * 2)  # for the sake of the machine
         self.pinger = self.connect("admin")
         self.world = None
-        self.core, self.was_core_slow, self.wait_left_s = CoreSpeed(self.pid), False, SLOW_CORE_WAIT_S
 
     def connect(self, user, listener="SASL"):
         return logged_in(self.node.ports[listener], user, "x")
 
-    def cpu_ms(self):
-        return time.clock_gettime(~self.pid << 3 | 2) * 1000  # the clock of clock_getcpuclockid()
+    def take_longest_turn_ms(self):
+        """The second ping is read in a later turn than all that came before the first."""
+        for _ in range(2):
+            self.pinger.exchange(PING)
+        return self.meter.take_longest_ms()
 
-    def ping_ms(self):
-        before = self.cpu_ms()
-        self.pinger.exchange(PING)
-        held = self.cpu_ms() - before
-        self.was_core_slow |= held > HELD_MS_MAX and self.core.is_slow()
-        return held
-
-    def tries(self):
-        """A try that has failed on a slowed core does not count. The request must still keep the limit in one try."""
-        left = TRIES
-        while left:
-            self.pinger.exchange(PING)  # the node first ends the sessions of the last try's connection
-            began, self.was_core_slow = time.monotonic(), self.core.is_slow()
-            yield
-            self.wait_left_s -= time.monotonic() - began
-            if not self.was_core_slow or self.wait_left_s < 0:
-                left -= 1
+    def longest_turn_ms(self, work):
+        """While the node does the work, and what the work returns."""
+        for _ in range(TRIES):
+            self.take_longest_turn_ms()  # the node first ends the sessions of the last try's connection
+            result = work()
+            if (held := self.take_longest_turn_ms()) <= HELD_MS_MAX:
+                break
+        return held, result
 
     def take_peak_mb(self):
         peak = int(re.search(r"VmHWM:\s*(\d+)", read(f"/proc/{self.pid}/status"))[1]) >> 10
@@ -136,36 +132,23 @@ class Bench:
             file.write("5")
         return peak
 
-    def longest_ping_ms(self, caller, frame, count):
-        """In the node's CPU time, while it serves `count` copies of the request; and whether it has answered them, or has logged
-        that it lacks the memory for one of the largest."""
-        def exchange():
-            try:
-                caller.socket.sendall(frame * count)
-                for _ in range(count):
-                    caller.receive(int.from_bytes(caller.receive(4), "big"))
-            except ConnectionError:
-                outcomes.append(False)
-            else:
-                outcomes.append(True)
+    def is_answered(self, caller, frame, count):
+        """Whether the node answers `count` copies of the request, or logs that it lacks the memory for one of the largest."""
         caller.socket.settimeout(600)  # the limits are in CPU time, of which a busy machine gives the node little
-        outcomes, longest = [], 0
-        sender = threading.Thread(target=exchange)
-        sender.start()
-        is_running = True
-        while is_running:
-            sender.join(0.002)
-            is_running = sender.is_alive()
-            longest = max(longest, self.ping_ms())
-        caller.socket.close()
-        assert outcomes, "no answer"
-        return longest, outcomes[0] or (len(frame) > 64 << 20 and bool(eventually(lambda: "too little memory left" in self.node.log())))
+        try:
+            caller.socket.sendall(frame * count)
+            for _ in range(count):
+                receive_frame(caller)
+        except ConnectionError:
+            return len(frame) > 64 << 20 and bool(eventually(lambda: "too little memory left" in self.node.log()))
+        return True
 
     def measure(self, user, listener, frame, count):
-        for _ in self.tries():
-            held, is_answered = self.longest_ping_ms(self.connect(user, listener), frame, count)
-            if held <= HELD_MS_MAX:
-                break
+        def work():
+            caller = self.connect(user, listener)
+            with caller.socket:
+                return self.is_answered(caller, frame, count)
+        held, is_answered = self.longest_turn_ms(work)
         return held, self.take_peak_mb(), is_answered
 
 
@@ -205,7 +188,7 @@ def try_batches(bench):
     admin = bench.connect("admin")
 
     def create_topic(name, settings):
-        configs = [{"Name": key, "Value": value} for key, value in settings.items()]
+        configs = [{"Name": key, "Value": value} for key, value in {**settings, "message.timestamp.type": "LogAppendTime"}.items()]
         topic = {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1, "Configs": configs}
         succeed(admin, "CreateTopics", 7, {"Topics": [topic], "TimeoutMs": 60_000})
     succeed(admin, "CreateAcls", 1, {"Creations": [
@@ -222,19 +205,24 @@ def try_batches(bench):
 
 
 def try_turns(bench, costly):
-    """The other user's batch is too large for the loop, so it needs the same threads."""
-    floods = [bench.connect("all") for _ in range(5)]
+    """The other user's batches are too large for the loop, so they need the same threads. The node finds all requests waiting when it
+    resumes, and the times that it gives the batches show the order in which it has checked them."""
+    def append_times(caller):
+        response = Peer.read(None, "Produce", 9, receive_frame(caller))
+        return [each["LogAppendTimeMs"] for each in response["Responses"][0]["PartitionResponses"]]
+
+    floods, other = [bench.connect("all") for _ in range(5)], bench.connect("admin")
+    bench.node.process.send_signal(signal.SIGSTOP)
     for caller in floods:
+        caller.socket.settimeout(600)
         caller.socket.sendall(produce_frame("empties", [costly.packed("empties", costly_batches.zigzag(450_000) + b"\0")] * 100))
-    other, usual = bench.connect("admin"), costly_batches.request("opened", [costly.packed("opened", os.urandom(30_000))])
-    began = bench.cpu_ms()
-    for _ in range(3):
-        succeed(other, "Produce", 9, usual)
-    waited = bench.cpu_ms() - began
-    for caller in floods:
-        caller.receive(int.from_bytes(caller.receive(4), "big"))
-    total = bench.cpu_ms() - began
-    check("one user's costly batches do not hold up those of another", waited < total / 2, f"{waited:.0f} of {total:.0f} ms")
+    other.socket.sendall(produce_frame("opened", [costly.packed("opened", os.urandom(30_000))]))
+    bench.node.process.send_signal(signal.SIGCONT)
+    flood_times = [at for caller in floods for at in append_times(caller)]
+    (own_time,) = append_times(other)
+    ahead = sum(at <= own_time for at in flood_times)
+    print(f"# {ahead} of {len(flood_times)} costly batches came first")
+    check("one user's costly batches do not hold up those of another", own_time > 0 and ahead < len(flood_times) / 2)
 
 
 def try_full_node(limit_file):

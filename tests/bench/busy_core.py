@@ -1,7 +1,9 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
-"""Three nodes take records on one core, beside ten busy processes. No leadership moves.
+"""Three nodes take records on one core, beside ten busy processes. Prints the longest wait, and fails if a leadership moves.
 
-  tests/system/replication/busy_core.py [SECONDS]
+  tests/bench/busy_core.py [SECONDS]
+
+Any other load on that core can make the nodes pause for so long that they are rightly replaced.
 """
 import os
 import re
