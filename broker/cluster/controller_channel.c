@@ -144,7 +144,7 @@ static bool is_final_refusal(const struct controller_channel *cc, int32_t error)
 
 static void on_registration_refused(struct controller_channel *cc, const Skiff__Outcome *outcome, int64_t now_us)
 {
-    int32_t error = outcome ? outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
+    enum kafka_error error = outcome ? (enum kafka_error)outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     const char *text = outcome ? outcome->error_message : "no outcome";
     if (error == KAFKA_UNSUPPORTED_VERSION && cc->disks.claims(cc->disks.user).has_unread)
         text = "A start with a log directory that cannot be used needs skiff.version 4. Repair the directory, or take it out of log.dirs.";

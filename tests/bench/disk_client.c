@@ -284,7 +284,7 @@ static void run_disk_clients(struct disk_run *run, struct disk_client *clients)
         ASSERT(pthread_join(c->thread, NULL) == 0);
         done += c->done;
     }
-    (void)printf("count %lld\nper-s %.1f\n", (long long)done, (double)done * SECOND_US / (double)(raw_now_us() - run->began_us));
+    (void)printf("count %lld\nper-s %.1f\n", (long long)done, (double)done * (double)SECOND_US / (double)(raw_now_us() - run->began_us));
     print_samples("", &clients->all);
     print_samples("first-", &clients->first_second);
 }

@@ -162,7 +162,7 @@ static bool time_joins(struct swept_group *g, int32_t joining, char **pids, int 
     }
     sort_i64(us, ROUNDS);
     int64_t median_us = us[ROUNDS / 2];
-    (void)printf("%.1f %.1f\n", (double)median_us / 1000, cpu_ms / ROUNDS);
+    (void)printf("%.1f %.1f\n", (double)median_us / 1000, cpu_ms / (double)ROUNDS);
     return true;
 }
 

@@ -227,6 +227,6 @@ int load_compact(char **arguments, int)
         ok = bytes > 0 && raw_now_us() - began_us < PATIENCE_US;
     }
     wire_close(&w);
-    if (ok) (void)printf("%.1f\n", (double)end * FILL_RECORD_BYTES / (double)(raw_now_us() - began_us));
+    if (ok) (void)printf("%.1f\n", (double)end * (double)FILL_RECORD_BYTES / (double)(raw_now_us() - began_us));
     return ok ? 0 : load_fail("the topic was not compacted");
 }

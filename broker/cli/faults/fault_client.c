@@ -30,7 +30,7 @@ static struct fault_result ask_each_broker(struct client *client, Skiff__FaultRe
         if (!nodes[i].is_silent) (void)admin_send_fault(client, nodes[i].id, &request, &response);
         result.is_partial |= !response;
         if (!response) continue;
-        result.error = response->error;
+        result.error = (enum kafka_error)response->error;
         result.member = response->member;
         if (client_is_coordinator_moving(result.error)) continue;
         if (result.error || request.body_case == SKIFF__FAULT_REQUEST__BODY_ACTION) break;

@@ -58,7 +58,7 @@ static void note_stopped(void *is_stopped, bool is_clean) { *(bool *)is_stopped 
 
 START_TEST(q_longest_a_clean_restart_does_not_hide_the_crash_before_it)
 {
-    bool is_stopped = false;
+    static bool is_stopped = false;
     crash_all_and_put_back(2, "2", COPY_OF_SAME_EPOCH);
     sim_node_start(host_of(2));
     sim_run_for(f->sim, SIM_SECOND);

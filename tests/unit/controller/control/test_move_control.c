@@ -42,13 +42,15 @@ static int replicas_on(int32_t id)
     return count;
 }
 
-static enum kafka_error join(int32_t id, uint64_t directory)
+static enum kafka_error try_to_join(int32_t id, uint64_t directory)
 {
     struct claim claim = {.id = id, .incarnation = 2, .directory = directory, .written_epoch = -1, .is_flushing = true};
     enum kafka_error error = meta_register(&meta, &claim, PREVIOUS_IS_GONE).error;
     if (!error) meta_heartbeat(&meta, id, false, false);
     return error;
 }
+
+static void join(int32_t id, uint64_t directory) { ck_assert_int_eq(try_to_join(id, directory), KAFKA_NONE); }
 
 /* Of a topic, or with "" of all brokers. */
 static int16_t set(const char *resource_name, const char *name, const char *value)
@@ -270,10 +272,10 @@ START_TEST(a_drained_broker_is_emptied_and_stays_removed)
     ck_assert_int_eq(reassign("t", 0, 0, 1, 2), KAFKA_INVALID_REPLICA_ASSIGNMENT);
     ck_assert_int_eq(unregister(2), 0);
     ck_assert(slice_is_null(cordon_drain_orders(&meta.image)));
-    ck_assert_int_eq(join(2, 3), KAFKA_INVALID_REGISTRATION);
+    ck_assert_int_eq(try_to_join(2, 3), KAFKA_INVALID_REGISTRATION);
     struct claim second_directory = {.id = 2, .incarnation = 2, .directory = 98, .written_epoch = 1, .has_offline_directory = true};
     ck_assert_int_eq(meta_register(&meta, &second_directory, PREVIOUS_IS_GONE).error, KAFKA_INVALID_REGISTRATION);
-    ck_assert_int_eq(join(2, 99), KAFKA_NONE);
+    ck_assert_int_eq(try_to_join(2, 99), KAFKA_NONE);
     finish();
     ck_assert_int_eq(replicas_on(2), 9);
 }

@@ -153,7 +153,7 @@ static void random_alter(struct random_run *run)
         int32_t id = image_replicas(partition).ids[i];
         if (id == partition->leader || prng_chance(&meta->prng, 2, 3)) alter.isr[alter.isr_count++] = id;
     }
-    if (alter.isr_count) meta_alter(meta, topic->name, index, &alter);
+    if (alter.isr_count) (void)meta_alter(meta, topic->name, index, &alter);
 }
 
 static void random_config(struct random_run *run)

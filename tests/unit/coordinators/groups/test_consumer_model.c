@@ -136,9 +136,9 @@ static void classic_send(struct client *c)
 static void classic_receive(struct client *c, struct ask *ask)
 {
     const struct group_request *r = &ask->request;
-    int error = r->type == GROUP_JOIN   ? r->out.join.error_code
-                : r->type == GROUP_SYNC ? r->out.sync.error_code
-                                        : r->out.heartbeat.error_code;
+    enum kafka_error error = r->type == GROUP_JOIN   ? r->out.join.error_code
+                             : r->type == GROUP_SYNC ? r->out.sync.error_code
+                                                     : r->out.heartbeat.error_code;
     if (is_passing(error)) return;
     c->must_join |= error != KAFKA_NONE;
     if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_INSTANCE_ID || error == KAFKA_ILLEGAL_GENERATION) {
