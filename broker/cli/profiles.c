@@ -4,6 +4,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <dirent.h>
@@ -118,7 +119,8 @@ static bool is_shown_setting(const char *key, const char *value)
 {
     static const char *const ENDINGS[] = {".servers", ".protocol", ".mechanism", ".location", ".type", ".ms", ".id", ".username", ".url"};
     for (size_t i = 0; i < ARRAY_COUNT(ENDINGS); i++)
-        if (str_ends_with(key, ENDINGS[i])) return !str_ends_with(key, ".url") || !strpbrk(value, "@?");
+        if (str_ends_with(key, ENDINGS[i]))
+            return !str_ends_with(key, ".url") || !strpbrk(value, "@?") || MUTANT("cli_profile_shows_url_login");
     return false;
 }
 

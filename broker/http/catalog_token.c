@@ -2,6 +2,7 @@
 
 #include "common/base64.h"
 #include "common/config/listener_settings.h"
+#include "common/mutant.h"
 #include "common/reader.h"
 #include "common/writer.h"
 
@@ -41,15 +42,14 @@ static bool read_catalog_claims(const struct site_node *node, struct slice bytes
     struct slice account = reader_bytes(&r, reader_u8(&r));
     struct slice name = reader_bytes(&r, reader_u32(&r));
     struct slice signature = reader_bytes(&r, digest_size(DIGEST_SHA256));
-    if (!reader_done(&r) || expiry_s <= now_s || mechanism >= SASL_MECHANISM_COUNT || account.n > DIGEST_BYTES_MAX ||
-        name.n > PAGE_USER_MAX)
-        return false;
+    if (expiry_s <= now_s && !MUTANT("http_catalog_token_never_ends")) return false;
+    if (!reader_done(&r) || mechanism >= SASL_MECHANISM_COUNT || account.n > DIGEST_BYTES_MAX || name.n > PAGE_USER_MAX) return false;
     user->mechanism = (enum sasl_mechanism)mechanism;
     user->account.size = account.n;
     if (account.n > 0) memcpy(user->account.bytes, account.p, account.n);
     if (name.n > 0) memcpy(user->name, name.p, name.n);
     struct digest expected = sign_catalog_claims(node, user, slice_make(bytes.p, bytes.n - signature.n), arena);
-    return secret_equal(digest_slice(&expected), signature);
+    return secret_equal(digest_slice(&expected), signature) || MUTANT("http_catalog_token_is_unsigned");
 }
 
 bool catalog_token_read(const struct site_node *node, const struct console_door *door, struct slice token, int64_t now_s,

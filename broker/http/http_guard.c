@@ -1,6 +1,7 @@
 #include "broker/http/http_guard.h"
 
 #include "common/ip_text.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <strings.h>
@@ -31,17 +32,17 @@ static bool is_host_of_node(const char *header, const char *names)
 
 static bool is_from_other_site(const struct http_caller *caller)
 {
-    if (caller->origin) {
+    if (caller->origin && !MUTANT("http_takes_any_origin")) {
         const char *scheme_end = strstr(caller->origin, "://");
         if (!scheme_end || !caller->host || strcasecmp(scheme_end + 3, caller->host) != 0) return true;
     }
     if (!caller->fetch_site || strcmp(caller->fetch_site, "same-origin") == 0 || strcmp(caller->fetch_site, "none") == 0) return false;
-    return caller->is_post || !caller->fetch_dest || strcmp(caller->fetch_dest, "document") != 0;
+    return (caller->is_post && !MUTANT("http_takes_foreign_form")) || !caller->fetch_dest || strcmp(caller->fetch_dest, "document") != 0;
 }
 
 const char *http_guard_refusal(const struct http_caller *caller, const char *names)
 {
-    if (caller->host && !is_host_of_node(caller->host, names))
+    if (caller->host && !is_host_of_node(caller->host, names) && !MUTANT("http_takes_any_host"))
         return "this node does not know the name in the Host header: use its IP address, or add the name to admin.http.hosts";
     if (is_from_other_site(caller))
         return "requests from other web sites are refused: Origin must agree with Host, which a proxy has to pass on unchanged";

@@ -1,6 +1,7 @@
 #include "broker/http/login_check.h"
 
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "controller/metadata/features.h"
 #include "proto/net/gate.h"
@@ -205,7 +206,7 @@ struct login_verdict login_check_token(const struct site_node *node, const char 
 
 static bool has_same_account(const struct site_node *node, const struct image *image, const struct console_user *user)
 {
-    if (user->account.size == 0) return true;
+    if (user->account.size == 0 || MUTANT("http_session_outlives_password")) return true;
     const Skiff__ScramRecord *record = image_scram_user(image, (int)user->mechanism, slice_str(user->name));
     struct digest account = record ? hash_scram_account(node, pb_slice(record->stored_key)) : (struct digest){0};
     return secret_equal(digest_slice(&account), digest_slice(&user->account));

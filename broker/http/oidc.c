@@ -5,6 +5,7 @@
 #include "common/io/io.h"
 #include "common/jansson_library.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/store/service_http.h"
 #include "common/str.h"
 
@@ -127,7 +128,7 @@ static struct login_verdict discover_endpoints(const struct oidc *oidc, struct a
     call_issuer(oidc, &call);
     if (!call.response)
         verdict = login_refuse(HTTP_UNAVAILABLE, "%s cannot be fetched: %s", url, call.reason);
-    else if (strcmp(issuer_text(&call, "issuer"), oidc->issuer) != 0)
+    else if (strcmp(issuer_text(&call, "issuer"), oidc->issuer) != 0 && !MUTANT("http_discovery_takes_any_issuer"))
         verdict = login_refuse(HTTP_UNAVAILABLE, "%s names another issuer than sasl.oauthbearer.expected.issuer does", url);
     else if (!take_endpoint(oidc, issuer_text(&call, "authorization_endpoint"), endpoints->authorization) ||
              !take_endpoint(oidc, issuer_text(&call, "token_endpoint"), endpoints->token))
@@ -248,7 +249,7 @@ static struct login_verdict refresh_grant(struct oidc *oidc, const struct consol
     LOCAL_ARENA(arena, SIZE_MAX);
     const char *form = ARENA_TEXT(&arena, "grant_type=refresh_token&refresh_token=%s", service_http_encode(&arena, grant->refresh_token));
     struct login_verdict verdict = fetch_token(oidc, &arena, form, &renewed);
-    if (!*verdict.error && strcmp(renewed.name, user->name) != 0)
+    if (!*verdict.error && strcmp(renewed.name, user->name) != 0 && !MUTANT("http_renewal_changes_user"))
         verdict = login_refuse(HTTP_UNAUTHORIZED, "the issuer's new token is of another user: log in again");
     if (*verdict.error) grant->expiry_ms = 0;
     return verdict;

@@ -9,6 +9,7 @@
 #include "common/io/io.h"
 #include "common/json.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/os/os.h"
 #include "common/str.h"
 
@@ -244,7 +245,7 @@ static enum MHD_Result serve_session(struct site *site, struct MHD_Connection *c
     if (!is_logout || !session) return site_send_session(site, connection, session, false);
     audit_http(&site->audit, admin_now_ms() * 1000,
                &(struct audit_http_request){address, "Logout", session->user.name, SLICE_NULL, HTTP_OK, true});
-    web_sessions_end(&site->sessions, session->id);
+    if (!MUTANT("http_logout_keeps_session")) web_sessions_end(&site->sessions, session->id);
     return site_send_session(site, connection, NULL, true);
 }
 
@@ -257,11 +258,12 @@ static enum MHD_Result admit_visit(struct site *site, struct MHD_Connection *con
     const struct web_session *session = is_login ? NULL : site_login_find_session(site->options.node.config, connection, &site->sessions);
     const char *refusal = session ? NULL : site_access_refusal(&site->access, need);
     if (session && session->user.relies_on_certificate && address->is_proxied) refusal = ONLY_PROXY;
-    if (need >= PAGE_NEEDS_CHANGE && !token) return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
+    if (need >= PAGE_NEEDS_CHANGE && !token && !MUTANT("http_change_needs_no_header"))
+        return site_refuse(connection, HTTP_FORBIDDEN, NO_TOKEN);
     if (is_login && microhttpd()->MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0)
         return site_refuse(connection, HTTP_BAD_REQUEST, "send user and password in the body, not in the URL, which proxies log");
     /* A user whose session has ended must not go on with the rights of visitors without noticing it. */
-    if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS)
+    if (!session && !is_login && token && strlen(token) == SESSION_SECRET_CHARS && !MUTANT("http_ended_session_is_visitor"))
         return site_refuse(connection, HTTP_UNAUTHORIZED, NO_SESSION);
     if (refusal) return deny_request(site, connection, &site_routes[route], name, session, address->text, refusal);
     *request = create_visit(site, connection, route, session, address);
@@ -318,7 +320,7 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
                            "/links, /history, /commands/NOUN/VERB, /iceberg/v1, /session, /faults, /metrics, /health and /ready");
     struct http_caller caller = http_caller_of(connection, !is_get);
     const char *refusal = http_guard_refusal(&caller, site->names);
-    if (!refusal && str_begins_with(slice_str(path), "/faults")) refusal = site->faults_refusal;
+    if (!refusal && str_begins_with(slice_str(path), "/faults") && !MUTANT("http_takes_any_fault")) refusal = site->faults_refusal;
     if (refusal) return site_refuse_at(connection, path, HTTP_FORBIDDEN, refusal);
     if (file) return send_web_file(connection, file);
     struct visitor_address address;
@@ -333,7 +335,7 @@ enum MHD_Result site_begin(struct site *site, struct MHD_Connection *connection,
 static void take_visit_body(struct visit *visit, struct slice upload)
 {
     const struct site_route *route = &site_routes[visit->order.route];
-    bool may_be_large = strcmp(route->method, "POST") == 0 && route->need != PAGE_NEEDS_LOGIN;
+    bool may_be_large = (strcmp(route->method, "POST") == 0 || MUTANT("http_get_has_large_body")) && route->need != PAGE_NEEDS_LOGIN;
     size_t before = visit->body_bytes;
     if (visit->error) return;
     visit->body_bytes += upload.n;

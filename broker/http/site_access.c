@@ -1,6 +1,7 @@
 #include "broker/http/site_access.h"
 
 #include "common/config/review.h"
+#include "common/mutant.h"
 
 #define SWITCH_ON(what, setting)                                                                                                           \
     what " over HTTP is switched off, because this port is unauthenticated. To switch it on, set " setting                                 \
@@ -43,9 +44,11 @@ const char *site_access_refusal(const struct site_access *access, enum page_need
         "nobody can log in here: that needs a listener with PLAIN, SCRAM, OAUTHBEARER or mTLS, and admin.http.login not off";
     const char *no_login = access->login_refusal ? access->login_refusal : NO_LOGIN;
     if (need == PAGE_NEEDS_LOGIN) return access->has_login ? NULL : no_login;
-    if (access->requires_login) return access->has_login ? "log in first: this node has admin.http.login=required" : no_login;
+    if (access->requires_login && !MUTANT("http_login_is_optional"))
+        return access->has_login ? "log in first: this node has admin.http.login=required" : no_login;
     if (need == PAGE_NEEDS_READ && access->records < PAGE_ACCESS_READ) return SWITCH_ON("reading records", "admin.http.records=read");
-    if (need == PAGE_NEEDS_WRITE && access->records < PAGE_ACCESS_WRITE) return SWITCH_ON("sending records", "admin.http.records=write");
+    if (need == PAGE_NEEDS_WRITE && access->records < PAGE_ACCESS_WRITE && !MUTANT("http_visitor_sends_records"))
+        return SWITCH_ON("sending records", "admin.http.records=write");
     if (access->allows_changes || (need != PAGE_NEEDS_CHANGE && (need != PAGE_NEEDS_DETAILS || !access->is_secured))) return NULL;
     if (access->has_login) return "log in first: this needs the permissions of a user";
     return need == PAGE_NEEDS_CHANGE ? SWITCH_ON("changing the cluster", "admin.http.changes=true")

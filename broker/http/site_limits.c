@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/map.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdarg.h>
@@ -182,7 +183,7 @@ const char *site_limits_charge_login(struct site_limits *limits, const char *net
         return refusal;
     }
     *of_network = max_i64(*of_network, now_us) + LOGIN_INTERVAL_US;
-    if (*name) *of_name = max_i64(*of_name, now_us) + name_interval_us;
+    if (*name && !MUTANT("http_name_has_endless_tries")) *of_name = max_i64(*of_name, now_us) + name_interval_us;
     return NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "common/array.h"
 #include "common/base64.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -122,7 +123,7 @@ const struct web_session *site_login_find_session(const struct config *config, s
     bool is_poll = http_header(connection, SITE_POLL_HEADER) != NULL;
     const struct web_session *session =
         web_sessions_use(sessions, slice_str(id ? id : ""), slice_str(token ? token : ""), is_poll, admin_now_ms());
-    if (!session) return NULL;
+    if (!session || MUTANT("http_session_needs_no_certificate")) return session;
     return session->user.method != CONSOLE_CERTIFICATE || has_certificate_of(connection, &session->user) ? session : NULL;
 }
 
@@ -134,6 +135,6 @@ void site_login_set_cookie(const struct config *config, struct MHD_Connection *c
     const char *origin = http_header(connection, "Origin"); /* tells of a proxy that ends TLS */
     bool is_secure = config_console_port(config).has_tls || (origin && str_begins_with(slice_str(origin), "https://"));
     (void)snprintf(cookie, sizeof cookie, COOKIE_NAME "=%s; HttpOnly; SameSite=Strict%s%s", config_node_id(config), id ? id : "",
-                   is_secure ? "; Secure" : "", id ? "" : "; Max-Age=0");
+                   is_secure && !MUTANT("http_cookie_lacks_secure") ? "; Secure" : "", id ? "" : "; Max-Age=0");
     (void)microhttpd()->MHD_add_response_header(response, "Set-Cookie", cookie);
 }

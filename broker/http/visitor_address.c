@@ -1,5 +1,6 @@
 #include "broker/http/visitor_address.h"
 
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <arpa/inet.h>
@@ -60,7 +61,7 @@ bool visitor_address_find(struct slice proxies, const char *peer, struct slice f
     struct ip_prefix parsed = {0};
     if (!ip_text_canonical(slice_str(peer), address->text)) return false;
     address->is_proxied = is_trusted_proxy(proxies, address->text);
-    while (forwarded.n > 0 && is_trusted_proxy(proxies, address->text))
+    while (forwarded.n > 0 && (is_trusted_proxy(proxies, address->text) || MUTANT("http_believes_any_proxy")))
         if (!take_last_forwarded(&forwarded, address->text)) return false;
     memcpy(address->network, address->text, sizeof address->network);
     if (!parse_ip_prefix(slice_str(address->text), &parsed) || parsed.size == IPV4_BYTES) return true;

@@ -4,6 +4,7 @@
 #include "common/assert.h"
 #include "common/crypto/crypto.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 #include <stdio.h>
 #include <sys/random.h>
@@ -71,8 +72,9 @@ const struct web_session *web_sessions_use(struct web_sessions *sessions, struct
     drop_expired_sessions(sessions, now_ms);
     for (size_t i = 0; i < SESSIONS_MAX; i++) {
         struct web_session *session = sessions->at[i];
-        if (!session || !secret_equal(slice_str(session->id), id) || !secret_equal(slice_str(session->token), token)) continue;
-        if (!is_poll) session->used_ms = now_ms;
+        if (!session || !secret_equal(slice_str(session->id), id)) continue;
+        if (!secret_equal(slice_str(session->token), token) && !MUTANT("http_session_needs_no_token")) continue;
+        if (!is_poll || MUTANT("http_poll_keeps_session")) session->used_ms = now_ms;
         return session;
     }
     return NULL;

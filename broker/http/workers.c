@@ -99,7 +99,7 @@ bool workers_await_turn(struct workers *workers, struct worker *worker, const ch
 
 /* The node's environment may have passwords and the keys of its object store. */
 static const char *const PASSED_VARIABLES[] = {
-    "LD_LIBRARY_PATH=", "DYLD_LIBRARY_PATH=", "TZ=", "ASAN_OPTIONS=", "LSAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS="};
+    "LD_LIBRARY_PATH=", "DYLD_LIBRARY_PATH=", "TZ=", "ASAN_OPTIONS=", "LSAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS=", "MUTANT="};
 
 static bool is_variable_passed(const char *variable, const struct config *of_tables)
 {

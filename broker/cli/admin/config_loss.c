@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/confirm.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 #define TOPICS_NAMED_MAX 5
 #define QUESTION_MS      3000 /* a silent broker makes the number unknown, and must not hold up the change for long */
@@ -61,7 +62,7 @@ bool config_loss_accept(struct tool *tool, const struct record_losses *losses, b
     if (!losses->count) return true;
     const char *text = config_loss_text(tool->arena, losses);
     bool is_own = tool->command.dialect == CLI_SKIFF;
-    if (is_own && tool_has(tool, "--keep-records"))
+    if (is_own && tool_has(tool, "--keep-records") && !MUTANT("cli_ignores_keep_records"))
         return TOOL_FAIL_AS(tool, KAFKA_OPERATION_NOT_ATTEMPTED, "the new settings would delete %s; nothing was changed", text);
     if (is_own && may_ask && confirm_has_terminal() && !tool_has(tool, "--yes"))
         return confirm(&tool->command, tool->client, "delete %s", text);

@@ -7,6 +7,7 @@
 #include "broker/cli/command/progress.h"
 #include "broker/client/views/cluster_view.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <time.h>
@@ -112,7 +113,7 @@ static bool confirm_fewer_replicas(const struct reassign_run *run)
     struct tool *tool = run->tool;
     size_t count = 0;
     for (size_t i = 0; i < run->plan.count; i++) count += run->plan.at[i].replicas.count < settled_replicas(run, &run->current.at[i]).count;
-    return count == 0 ||
+    return count == 0 || MUTANT("cli_move_drops_replicas_unasked") ||
            confirm(&tool->command, tool->client, "leave %zu partition(s) of %s with fewer replicas, and delete the other copies", count,
                    tool->command.words[0]);
 }

@@ -3,6 +3,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 #define REMOVALS_NAMED_MAX 5
 
@@ -103,7 +104,8 @@ static bool run_plan(struct tool *tool)
     struct plan plan;
     if (!make_valid_plan(tool, &plan)) return false;
     print_whole_plan(tool, &plan);
-    return !plan.change_count || !tool_has(tool, "--check") || TOOL_FAIL(tool, "the cluster differs from %s", plan.path);
+    return !plan.change_count || !tool_has(tool, "--check") || MUTANT("cli_plan_check_passes_changes") ||
+           TOOL_FAIL(tool, "the cluster differs from %s", plan.path);
 }
 
 static bool run_apply(struct tool *tool)

@@ -1,6 +1,7 @@
 #include "broker/cli/apply/spared.h"
 
 #include "broker/client/credentials.h"
+#include "common/mutant.h"
 
 #include <fnmatch.h>
 
@@ -30,7 +31,7 @@ static bool is_entry_kept(struct arena *arena, const struct names *patterns, con
 
 bool spared_by_file(struct arena *arena, const struct cluster_state *wanted, const struct state_entry *entry)
 {
-    return is_entry_kept(arena, &wanted->sections[entry->kind].kept, entry);
+    return is_entry_kept(arena, &wanted->sections[entry->kind].kept, entry) && !MUTANT("cli_prune_ignores_keep");
 }
 
 void spared_note_unused_patterns(struct tool *tool, const struct names *patterns, const struct state_section *found)
@@ -104,7 +105,7 @@ static bool has_own_right(const struct spared *spared, const struct acl *common)
 /* Returns why the ACL stays, or NULL. Removing a denial takes no right away. */
 static const char *reason_to_keep_acl(struct arena *arena, const struct spared *spared, const struct acl *acl)
 {
-    if (acl->permission != ACL_ALLOW) return NULL;
+    if (acl->permission != ACL_ALLOW || MUTANT("cli_prune_removes_own_acl")) return NULL;
     if (!slice_equal_str(acl->principal, EVERYBODY)) {
         if (!names_contain(&spared->callers, arena_text(arena, acl->principal))) return NULL;
         return spared->is_caller_known ? "it is your own" : "its principal may change ACLs, so it may be you";

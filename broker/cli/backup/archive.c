@@ -4,6 +4,7 @@
 #include "common/crc32c.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/os/os.h"
 
 #include <dirent.h>
@@ -50,7 +51,8 @@ static bool check_archive_is_empty(struct job *job)
     for (const struct dirent *entry; is_empty && (entry = readdir(directory));)
         is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 || strcmp(entry->d_name, "lost+found") == 0;
     (void)closedir(directory);
-    return is_empty || job_fail(job, "%s is not empty, and a backup overwrites nothing: name a new directory", path);
+    return is_empty || MUTANT("cli_backup_takes_used_folder") ||
+           job_fail(job, "%s is not empty, and a backup overwrites nothing: name a new directory", path);
 }
 
 bool archive_begin(struct job *job)
@@ -249,7 +251,8 @@ static bool read_archive_batches(struct job *job, struct archive_input *in, cons
         removed -= batch.count;
         offset = record_batch_next_offset(&batch);
     }
-    return (crc == saved->crc && offset <= saved->end_offset && removed == saved->removed) ||
+    bool has_saved_crc = crc == saved->crc || MUTANT("cli_restore_ignores_file_crc");
+    return (has_saved_crc && offset <= saved->end_offset && removed == saved->removed) ||
            job_fail(job, "%s is damaged: it is not the file that the manifest describes", in->path);
 }
 

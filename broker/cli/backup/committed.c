@@ -4,6 +4,7 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/reader.h"
 #include "common/str.h"
 #include "proto/table_status.h"
@@ -197,7 +198,7 @@ static enum attempt step_check_group(struct job *job, void *context)
     enum kafka_error error = group_describe(job->client, name, &described);
     enum attempt attempt = error == KAFKA_GROUP_ID_NOT_FOUND ? ATTEMPT_DONE : job_outcome(job, error);
     if (attempt != ATTEMPT_DONE) return attempt;
-    if (!error && described.group->members_count > 0)
+    if (!error && described.group->members_count > 0 && !MUTANT("cli_restore_ignores_members"))
         return JOB_GIVE_UP(job, "it has members (%d): stop them, or use --no-offsets", described.group->members_count);
     const struct offset_fetch_response_groups *committed = ask_committed(job, name, &attempt);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)

@@ -3,6 +3,7 @@
 #include "broker/cli/command/progress.h"
 #include "common/checked.h"
 #include "common/limits.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 
 #include <fnmatch.h>
@@ -57,8 +58,9 @@ bool manifest_is_topic_sound(const Skiff__BackupTopic *topic)
         if (strlen(topic->settings[i]->name) > INT16_MAX || strlen(topic->settings[i]->value) > INT16_MAX) return false;
     for (size_t i = 0; i < topic->n_groups; i++)
         if (!manifest_is_group_sound(topic->groups[i], topic->n_partitions)) return false;
-    return manifest_is_topic_name(topic->name) && topic->n_partitions > 0 && topic->n_partitions <= TOPIC_PARTITIONS_MAX &&
-           topic->replication_factor > 0 && topic->replication_factor <= INT16_MAX;
+    if (!manifest_is_topic_name(topic->name) && !MUTANT("cli_manifest_takes_any_name")) return false;
+    return topic->n_partitions > 0 && topic->n_partitions <= TOPIC_PARTITIONS_MAX && topic->replication_factor > 0 &&
+           topic->replication_factor <= INT16_MAX;
 }
 
 static bool check_manifest(struct job *job, const Skiff__Backup *backup, struct slice file)

@@ -4,6 +4,7 @@
 #include "broker/cli/command/units.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
 #include "controller/metadata/setting_levels.h"
@@ -180,7 +181,7 @@ static bool check_age(struct job *job, const Skiff__BackupTopic *saved, const st
         return true;
     for (size_t p = 0; p < saved->n_partitions; p++) {
         int64_t oldest_ms = saved->partitions[p]->oldest_ms;
-        if (oldest_ms > 0 && now_ms - oldest_ms > retention_ms)
+        if (oldest_ms > 0 && now_ms - oldest_ms > retention_ms && !MUTANT("cli_restore_lets_records_expire"))
             return job_fail(job,
                             "it has records that are %lld ms old, and with retention.ms=%lld the cluster would soon delete them: keep them "
                             "with --config retention.ms=-1, or accept that with --let-expire",
@@ -217,7 +218,7 @@ static bool check_new_defaults(struct job *job, const Skiff__BackupTopic *saved,
                *policy = job_printable(job, planned_setting(planned, "cleanup.policy"));
     int64_t largest = 0, limit = retained_bytes_of(policy, planned_setting(planned, "retention.bytes"));
     for (size_t p = 0; p < saved->n_partitions; p++) largest = max_i64(largest, saved->partitions[p]->bytes);
-    if (job->options->may_expire || largest == 0) return true;
+    if (job->options->may_expire || largest == 0 || MUTANT("cli_restore_ignores_defaults")) return true;
     if (strstr(policy, "compact") && !strstr(old_policy, "compact") && !is_setting_chosen(job, "cleanup.policy"))
         return job_fail(job,
                         "with its default cleanup.policy=%s the cluster would keep only the last record of each key: keep all with "

@@ -2,6 +2,7 @@
 
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <ctype.h>
@@ -39,7 +40,7 @@ static bool is_secret_name(struct slice name)
 static size_t count_value_bytes(struct slice text, size_t from)
 {
     size_t at = from + count_bytes_before(text, from, "\r\n");
-    while (at > from && at < text.n && text.p[at - 1] == '\\') {
+    while (at > from && at < text.n && text.p[at - 1] == '\\' && !MUTANT("cli_bundle_shows_continued_secret")) {
         at += str_begins_with(slice_make(text.p + at, text.n - at), "\r\n") ? 2 : 1;
         at += count_bytes_before(text, at, "\r\n");
     }
@@ -70,7 +71,7 @@ static size_t find_url_login(struct slice text, size_t *hidden)
     if (!str_begins_with(text, "://")) return 0;
     size_t size = count_bytes_before(slice_make(text.p, min_size(text.n, LOGIN_BYTES_MAX)), at, " \t\r\n");
     for (size_t i = 0; i < size; i++)
-        if (text.p[at + i] == '@') *hidden = i;
+        if (text.p[at + i] == '@' && !MUTANT("cli_bundle_shows_url_login")) *hidden = i;
     return at;
 }
 

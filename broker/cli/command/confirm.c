@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/bootstrap.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
 
@@ -30,7 +31,7 @@ static bool ask_for_confirmation(const struct cli_command *command, struct clien
     if (client) terminal_printf(stderr, "Cluster %s:\n", bootstrap_name_cluster(command, client));
     (void)fprintf(stderr, "This will %s.\n", what);
     mem_free(what);
-    if (confirm_has_terminal() && is_answer_yes()) return true;
+    if (confirm_has_terminal() ? is_answer_yes() : MUTANT("cli_no_terminal_means_yes")) return true;
     cli_note(command, "nothing was changed%s", confirm_has_terminal() ? "" : ": there is no terminal to ask on, so add --yes");
     return false;
 }

@@ -4,6 +4,7 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/charset.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <stdio.h>
@@ -20,7 +21,8 @@ void table_begin(struct table *table, struct arena *arena, const char *titles)
 struct slice table_printable(struct arena *arena, struct slice text)
 {
     uint8_t *printable = arena_alloc(arena, text.n);
-    if (text.n) charset_make_printable(memcpy(printable, text.p, text.n), text.n);
+    if (text.n) memcpy(printable, text.p, text.n);
+    if (!MUTANT("cli_table_prints_controls")) charset_make_printable(printable, text.n);
     return slice_make(printable, text.n);
 }
 

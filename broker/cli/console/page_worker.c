@@ -5,6 +5,7 @@
 #include "broker/http/http_form.h"
 #include "common/array.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/os/os.h"
 #include "common/os/terminal.h"
 #include "common/reader.h"
@@ -45,7 +46,7 @@ static bool check_page_parameters(struct page_job *job, const struct worker_rout
     for (size_t i = strstr(route->path, "NAME") ? 1 : 0; i < job->order.parameter_count; i++) {
         struct slice name = job->parameters[i].name;
         if (route_takes(route, name, "*")) continue;
-        if (!route_takes(route, name, "") && !route_takes(route, name, "?"))
+        if (!route_takes(route, name, "") && !route_takes(route, name, "?") && !MUTANT("cli_console_takes_any_parameter"))
             return page_fail(job, HTTP_BAD_REQUEST, "there is no parameter '%.*s': %s %s takes %s", SLICE_ARG(name), route->method,
                              route->path, *route->parameters ? route->parameters : "none");
         for (size_t k = 0; k < i; k++)
@@ -61,7 +62,8 @@ static bool add_form_parameters(struct page_job *job)
     for (struct slice rest = job->body, name, value; http_form_next(&rest, &job->texts, &name, &value);) {
         if (job->order.parameter_count == PAGE_PARAMETERS_MAX)
             return page_fail(job, HTTP_BAD_REQUEST, "the request has more than %d parameters", PAGE_PARAMETERS_MAX);
-        if (slice_equal_str(name, "name")) return page_fail(job, HTTP_BAD_REQUEST, "name belongs in the URL, where the audit log finds it");
+        if (slice_equal_str(name, "name") && !MUTANT("cli_console_name_escapes_audit"))
+            return page_fail(job, HTTP_BAD_REQUEST, "name belongs in the URL, where the audit log finds it");
         job->parameters[job->order.parameter_count++] = (struct page_parameter){name, value};
     }
     return true;

@@ -6,6 +6,7 @@
 #include "broker/cli/command/table.h"
 #include "broker/cli/doctor/exam_internal.h"
 #include "common/array.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 
 #define TIMEOUT_MS      5000
@@ -153,7 +154,7 @@ static int run_examination(struct cli_command command, int argc, char **argv, bo
         finding->kind.advice = printable_finding(arena, finding->kind.advice);
     }
     (is_json ? print_exam_json : print_exam_text)(&exam, is_short);
-    status = LEVELS[findings_level(&exam.findings)].status;
+    if (!MUTANT("cli_doctor_always_succeeds")) status = LEVELS[findings_level(&exam.findings)].status;
     client_destroy(exam.findings.client);
     return status;
 }

@@ -8,6 +8,7 @@
 #include "broker/client/group_questions.h"
 #include "broker/client/group_text.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
 #include "proto/errors.h"
@@ -200,7 +201,7 @@ static bool clamp(struct reset *reset)
     for (size_t i = 0; i < reset->rows.count; i++) {
         struct group_row *row = &reset->rows.at[i];
         int64_t wanted = row->target;
-        row->target = max_i64(min_i64(wanted, row->found), row->start);
+        if (!MUTANT("cli_reset_leaves_the_log")) row->target = max_i64(min_i64(wanted, row->found), row->start);
         if (row->target != wanted)
             (void)cli_failed(&reset->options->command, "%.*s-%d has no offset %lld: using %lld instead", SLICE_ARG(row->topic),
                              row->partition, (long long)wanted, (long long)row->target);
@@ -344,7 +345,7 @@ int group_command_reset(struct client *client, const struct group_options *optio
         reset.is_excused = false;
         reset.rows = (struct group_rows){.arena = arena};
         bool is_done = is_inactive(&reset) && take_partitions(&reset) && aim(&reset);
-        if (is_done && options->has[GROUP_OPTION_EXECUTE]) is_done = commit_reset(&reset);
+        if (is_done && (options->has[GROUP_OPTION_EXECUTE] || MUTANT("cli_reset_needs_no_execute"))) is_done = commit_reset(&reset);
         if (is_done) show(&reset, &table);
         status |= !is_done && !reset.is_excused;
     }

@@ -1,6 +1,7 @@
 /* `skiff link delete`. */
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/link/link_run_internal.h"
+#include "common/mutant.h"
 
 /* Otherwise the link would copy a deleted topic again. */
 static bool stop_copying_selected(struct link_run *run)
@@ -25,7 +26,7 @@ static bool delete_copies(struct link_run *run)
     struct delete_topics_response *response;
     int32_t count = 0;
     LINKED_EACH (topic, &run->view)
-        if (!topic->linked->has_ended) names[count++] = slice_str(topic->name);
+        if (!topic->linked->has_ended || MUTANT("cli_link_deletes_promoted_topics")) names[count++] = slice_str(topic->name);
     if (!confirm(run->command, run->client, "delete the copies of %d topic(s) of link %s from %s", count, run->selection.name,
                  run->view.link->source))
         return false;

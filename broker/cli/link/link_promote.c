@@ -3,6 +3,7 @@
 #include "broker/cli/link/batch_reader_internal.h"
 #include "broker/cli/link/link_verdict_internal.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 
 #define POLL_MS_MIN    20
 #define POLL_MS_MAX    500
@@ -231,7 +232,8 @@ static bool may_lack_needed_records(const struct verdict *verdict)
 static bool is_verdict_accepted(const struct link_run *run, const struct verdict *verdict)
 {
     if (cli_has(run->command, "--strict")) return verdict->difference_count == 0;
-    return cli_has(run->command, "--accept-loss") || (verdict->outcome != OUTCOME_LOSS && !may_lack_needed_records(verdict));
+    if (cli_has(run->command, "--accept-loss") || MUTANT("cli_promote_accepts_loss")) return true;
+    return verdict->outcome != OUTCOME_LOSS && !may_lack_needed_records(verdict);
 }
 
 /* For the last sentence. NULL: nothing is lost. */

@@ -2,6 +2,7 @@
 #include "broker/cli/migrate/kraft_log.h"
 #include "broker/cli/migrate/migration_internal.h"
 #include "broker/storage/log/log.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <errno.h>
@@ -229,7 +230,7 @@ static void check_log_dir(struct migration *migration, const struct migrated_dir
     struct checkpoint_survey survey = {migration, dir};
     struct folder folder;
     struct buf *text = NULL;
-    if (!migration->is_resumed) check_dir_is_current(migration, dir, broker);
+    if (!migration->is_resumed && !MUTANT("cli_migrate_takes_unclean_stop")) check_dir_is_current(migration, dir, broker);
     if (dir->meta.more_shards > 0 || dir->meta.is_resharding)
         findings_refuse(&migration->findings, "%s is divided among shards: start and stop the node once with num.shards=1", dir->path);
     if (!file_read_wait(migration->env, dir->path, CHECKPOINT_RECOVERY_POINT, SMALL_FILE_BYTES_MAX, &text) && text->size > 0 &&

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/config/drain_order.h"
+#include "common/mutant.h"
 #include "controller/control/move_plan.h"
 
 /* ---- nodes ----------------------------------------------------------------------------------------------------------- */
@@ -41,7 +42,7 @@ struct slice node_check_quorum(const struct cluster_view *view, const struct vie
         voters += view->nodes[i].is_voter;
         voting += view->nodes[i].is_voting;
     }
-    if (!node->is_voter || voting > voters / 2) return SLICE_NULL;
+    if (!node->is_voter || voting > voters / 2 || MUTANT("cli_removal_leaves_minority")) return SLICE_NULL;
     if (voters == 0)
         return arena_printf(arena, "node %d is the only voter: give another controller a vote first (skiff quorum add)", node->id);
     return arena_printf(arena, "without node %d only %d of %d voters would run, which is no majority: start or remove those that are down",

@@ -13,6 +13,7 @@
 #include "broker/client/group_questions.h"
 #include "broker/client/views/table_list.h"
 #include "common/checked.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <fnmatch.h>
@@ -204,7 +205,8 @@ static bool run_topic_empty(struct tool *tool)
 static bool is_matched_for_deletion(struct tool *tool, const struct view_partition *partition)
 {
     const char *pattern = tool_value(tool, "--match");
-    if (!pattern || partition->is_internal || slice_equal_str(partition->topic, "_schemas")) return false;
+    bool is_internal = partition->is_internal || slice_equal_str(partition->topic, "_schemas");
+    if (!pattern || (is_internal && !MUTANT("cli_match_deletes_internal_topics"))) return false;
     return fnmatch(pattern, TEXT_OF_SLICE(tool->arena, partition->topic), 0) == 0;
 }
 

@@ -4,6 +4,7 @@
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/nouns/access.h"
+#include "common/mutant.h"
 #include "proto/auth/sasl.h"
 
 #include <signal.h>
@@ -128,7 +129,8 @@ static bool run_user_password(struct tool *tool)
     if (is_new && !options->mechanisms.count) options->mechanisms.at[options->mechanisms.count++] = DEFAULT_MECHANISM;
     const struct describe_user_scram_credentials_response_results *user = look_up_user(tool, name);
     if (!user) return false;
-    if (is_new && user->credential_infos_count) return TOOL_FAIL(tool, "user %s exists already: skiff user set-password changes it", name);
+    if (is_new && user->credential_infos_count && !MUTANT("cli_create_replaces_user"))
+        return TOOL_FAIL(tool, "user %s exists already: skiff user set-password changes it", name);
     if (!is_new && !user->credential_infos_count)
         return TOOL_FAIL_AS(tool, KAFKA_RESOURCE_NOT_FOUND, "there is no user %s: skiff user create makes one", name);
     return store_user_password(tool, user);

@@ -7,6 +7,7 @@
 #include "common/checked.h"
 #include "common/hidden_name.h"
 #include "common/map.h"
+#include "common/mutant.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -277,7 +278,8 @@ static int run_check_log(struct audit *audit)
     progress_end(audit->progress);
     if (!audit->has_failed || audit->partitions > 0) audit_summarize(audit);
     if (fflush(stdout) != 0 || ferror(stdout)) return cli_failed(audit->command, "cannot write the output: %s", strerror(errno));
-    if (audit->has_failed || audit->findings[AUDIT_DAMAGE] || audit->findings[AUDIT_INDEX]) return CLI_FAILED;
+    if (audit->has_failed || audit->findings[AUDIT_DAMAGE]) return CLI_FAILED;
+    if (audit->findings[AUDIT_INDEX] && !MUTANT("cli_check_log_passes_bad_index")) return CLI_FAILED;
     return audit->findings[AUDIT_UNSETTLED] ? STATUS_UNSETTLED : CLI_OK;
 }
 

@@ -9,6 +9,7 @@
 #include "common/array.h"
 #include "common/io/io.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "controller/metadata/snapshot.h"
 #include "controller/quorum/raft_contacts.h"
@@ -22,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define QUESTION_TIMEOUT_MS  2000
+#define QUESTION_TIMEOUT_MS 2000
 
 static const char USAGE[] =
     "usage: skiff recover --config FILE [--lost ID,...|none] [--from DIR] [--dry-run] [--yes]\n\n"
@@ -119,7 +120,7 @@ static int refuse_living_quorum(const struct recover_run *run)
     for (uint32_t i = 0; i < count; i++) {
         const struct raft_node_voter *address = raft_addresses_find(run->recovery.addresses, ids[i]);
         int32_t active = address && ids[i] != run->raft_config.node_id ? ask_for_active_controller(run, address) : RAFT_NOBODY;
-        if (active != RAFT_NOBODY && active != run->raft_config.node_id)
+        if (active != RAFT_NOBODY && active != run->raft_config.node_id && !MUTANT("cli_recover_ignores_living_quorum"))
             return cli_failed(run->command,
                               "the quorum is not lost: %s:%u says that node %d is the active controller. Nothing was changed; start this "
                               "node, and it follows",

@@ -9,6 +9,7 @@
 #include "common/base64.h"
 #include "common/io/io.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/str.h"
 #include "proto/auth/scram.h"
 
@@ -76,7 +77,8 @@ static int format_storage(const struct storage_run *run, const char *path)
     log_dir_meta_write(&meta, &text);
     enum err err = env_mkdir(run->env, path);
     if (!err) err = env_list(run->env, path, note_stored_entry, &is_used);
-    if (!err && !is_used) err = file_replace_wait(run->env, path, CHECKPOINT_META, writer_slice(&text));
+    if (!err && (!is_used || MUTANT("cli_format_overwrites_meta")))
+        err = file_replace_wait(run->env, path, CHECKPOINT_META, writer_slice(&text));
     if (err) return cli_failed(run->command, "cannot write to %s: %s: change its owner, or choose other log.dirs", path, err_text(err));
     (void)printf("Formatting %s: not needed, ok. %s%s.\n", path, is_used ? "It stays as it is" : "The cluster gets the id ",
                  is_used ? "" : run->cluster_id);

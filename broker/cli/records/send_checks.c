@@ -2,6 +2,7 @@
 
 #include "broker/cli/command/units.h"
 #include "broker/client/admin.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #define NOTE_BYTES_MAX     2048
@@ -170,7 +171,7 @@ static bool check_part_format(struct send_checks *checks, const struct produced_
     bool has_id = (bytes.n > 0 && bytes.p[0] <= 1) || plain_record_id_header(plain, side).p;
     enum schema_check_level level = checks->has_copies ? checks->levels[side] : CHECKS_NOTHING;
     checks->has_lacked_id[side] |= !has_id;
-    if (level && !has_id)
+    if (level && !has_id && !MUTANT("cli_copy_sends_without_schema_id"))
         return send_checks_refuse(checks, "its %s has no schema id, which the schema check of topic %s demands", part_side_name(side),
                                   checks->access->topic);
     if (record->is_judged[side] || (checks->is_done_with_format[side] && !level)) return true;

@@ -7,6 +7,7 @@
 #include "broker/cli/schemas/unchecked_notes.h"
 #include "broker/registry/core/document.h"
 #include "broker/registry/formats/schema.h"
+#include "common/mutant.h"
 #include "common/str.h"
 
 #include <ctype.h>
@@ -401,7 +402,9 @@ static bool delete_schemas(struct tool *tool)
     const char *path = own->version ? path_of_version(tool, "/subjects") : path_of_subject(tool, "/subjects", "");
     if (!try_registry(tool, "DELETE", path, NULL) && !(is_permanent && own->status == HTTP_NOT_FOUND))
         return TOOL_FAIL(tool, "%s", registry_reason(own->registry));
-    if (is_permanent && !ask_registry(tool, "DELETE", TEXT_OF(tool->arena, "%s?permanent=true", path), NULL)) return false;
+    if ((is_permanent || MUTANT("cli_schema_delete_is_permanent")) &&
+        !ask_registry(tool, "DELETE", TEXT_OF(tool->arena, "%s?permanent=true", path), NULL))
+        return false;
     tool_print(tool, "Deleted %s%s.\n", what, is_permanent ? ", permanently" : "");
     tool_put_result(tool, "subject", subject, "deleted");
     return true;

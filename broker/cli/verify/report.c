@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 #include "common/os/terminal.h"
 
 #include <inttypes.h>
@@ -157,7 +158,7 @@ static void print_verify_totals(const struct verifier *v, const struct judge_tot
 int verify_report_verdict(struct verifier *v, const char *obstacle)
 {
     struct judge_totals totals = verifier_totals(v);
-    int status = obstacle ? VERIFY_UNKNOWN : CLI_OK;
+    int status = obstacle && !MUTANT("cli_verify_passes_unchecked") ? VERIFY_UNKNOWN : CLI_OK;
     if (judge_anomaly_count(&totals) > 0) status = CLI_FAILED;
     if (v->console.is_json) {
         struct json json = begin_json_line(v, "verdict");

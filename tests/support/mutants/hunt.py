@@ -65,13 +65,13 @@ class TestProgram(Hunter):
 
 
 class Script(Hunter):
-    """Runs real nodes, and always all of its tests."""
+    """Runs real nodes and commands. It cannot begin at a case, so its control is one run of all."""
 
     def target(self) -> str:
         return f"{BUILD}/skiff"
 
     def command(self, case: str) -> tuple[list[str], dict[str, str]]:
-        return [self.text], {"SKIFF_SERVER": str(ROOT / self.target())}
+        return self.text.split(), {"SKIFF_BUILD": "mutants"}
 
     def parse(self, line: str) -> tuple[str, bool] | None:
         found = re.match(r"(not )?ok - (.*)", line)
@@ -89,7 +89,7 @@ def end_group(process: subprocess.Popen[str]) -> None:
 
 
 def run(hunter: Hunter, case: str, mutant: str) -> Iterator[tuple[str, bool]]:
-    """Yields results as they come. A program is ended when the caller stops reading; a script goes on, to stop its nodes."""
+    """Yields results as they come. The program is ended when the caller stops reading."""
     arguments, variables = hunter.command(case)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("CK_")} | variables | {"MUTANT": mutant}
     try:
@@ -104,7 +104,7 @@ def run(hunter: Hunter, case: str, mutant: str) -> Iterator[tuple[str, bool]]:
     timer.start()
     with process:
         try:
-            for line in list(process.stdout or ()) if isinstance(hunter, Script) else process.stdout or ():
+            for line in process.stdout or ():
                 if time.monotonic() >= deadline:
                     break
                 if result := hunter.parse(line):
@@ -114,6 +114,7 @@ def run(hunter: Hunter, case: str, mutant: str) -> Iterator[tuple[str, bool]]:
         finally:
             timer.cancel()
             end_group(process)
+            process.communicate()  # a script writes while it stops its nodes
 
 
 @functools.cache

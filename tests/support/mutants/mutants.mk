@@ -7,7 +7,7 @@ mutants-build:
 ON_MUTANTS = $(call after,mutants-build)
 LONG_mutants = $(ON_MUTANTS) $(patsubst %,'$(HUNT) %',$(shell $(HUNT) --list hunters))
 
-# The scripts among the hunters use the tools of the release build.
+# The scripts among the hunters take the tests' own programs, such as probe, from the release build.
 mutants: ## hunt each planted bug (MUTANT=NAME: only that one)
 # mutants-hints also writes the seed or test that caught each into table.txt.
 mutants mutants-hints:

@@ -1,7 +1,7 @@
 # Sourced by the tests of backups. SKIFF_COMMAND=build/asan/skiff runs the two commands with sanitizers.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 for tool in kcat python3; do command -v "$tool" >/dev/null || skip_all "$tool is not installed"; done
-program=${SKIFF_COMMAND:-$tools/skiff}
+program=${SKIFF_COMMAND:-$built_skiff}
 
 backup() { "$program" backup --bootstrap-server "$bootstrap" "$@"; }
 restore() { "$program" restore --bootstrap-server "$bootstrap" "$@"; }

@@ -142,6 +142,8 @@ def test_profiles():
         {"client.id": secret, "ssl.key.password": None, "bootstrap.servers": OTHER, "default.api.timeout.ms": "5"},
         shown["configs"],
     )
+    skiff("profile", "set", "tls", f"schema.registry.url=http://ann:hunter2@{OTHER}")
+    matches("nor is a URL with a login", r"schema.registry.url=\(hidden\)", skiff("profile", "describe", "tls").stdout)
     same("only its owner can read it", 0o600, stat.S_IMODE(os.stat(shown["file"]).st_mode))
     matches("its files are found from any directory", re.escape(os.path.abspath("ca.pem")), skiff("profile", "describe", "tls").stdout)
     for command in ("node list", "health", "backup copy", "topics --list"):

@@ -313,6 +313,9 @@ def test_decoding():
         admin.lines("produce", "orders", '{"s": "x"}', "--subject", kind, *(["--message", "B"] if kind == "proto" else []))
         same(f"so is a value of a .{kind} file", [{"s": "x"}], [each["value"] for each in admin.objects("consume", "orders", "--last", 1)])
     matches("a deletion asks", "^1 .*delete the subject json with 1 version.*--yes", admin.run("schema", "delete", "json").said)
+    admin.lines("schema", "delete", "json", "--yes")
+    kept = admin.objects("consume", "orders", "--last", 1)
+    same("a deleted schema still decodes its records", [{"s": "x"}], [each.get("value") for each in kept])
     admin.lines("schema", "delete", "json", "--permanent", "--yes")
     matches(
         "a record without its schema says so", '^0 .*"value_error":"Schema 5', admin.run("consume", "orders", "--last", 1, "--json").said

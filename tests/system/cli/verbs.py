@@ -125,6 +125,7 @@ def test_consumer_groups():
     for growth in "add-partitions __consumer_offsets 1", "alter __consumer_offsets -p 99", "apply __consumer_offsets -p 99":
         says(f"topic {growth}", 1, "must keep its number of partitions")
     says("topics --alter --topic __consumer_offsets --partitions 99", 1, "coordinators find their state by that number")
+    says("topic delete --match '__*'", 1, "no topic matches")
     run("group delete half -y")
     run("topic delete halves -y")
     says("group reset billing --to 10", 1, "has no offsets: name its topics")

@@ -78,6 +78,7 @@ def arguments():
     same("a name is never an option", [200, 200], [status_of(admin, CREATE + "--help", {}), status_of(admin, "/topics/--help")])
     forms = {"command-config": "x"}, {"name": "u"}, {"partitions": "1\0"}, {"partitions": ["1", "2"]}, {"partitions": "1 --dry-run"}
     same("only a route's own parameters reach its command", [400] * len(forms), [status_of(admin, CREATE + "u", form) for form in forms])
+    same("the name is not taken from the form, where the audit log misses it", 400, status_of(admin, CREATE.split("?")[0], {"name": "u"}))
     hidden = {"argument": ["t", "retention.ms=1000000"]}
     same("an argument cannot stand in for the name, which the audit log needs", 400, status_of(admin, "/commands/topic/config", hidden))
     matches("a command cannot read the worker's stdin", "password is empty", admin.ask("/commands/user/create?name=u", {})[1]["error"])

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 command -v kcat >/dev/null || skip_all "kcat is not installed"
 
-tool() { "$tools/skiff" consumer-groups "$@"; }
+tool() { "$built_skiff" consumer-groups "$@"; }
 groups() { tool --bootstrap-server "$bootstrap" "$@" 2>&1; }
 reset() { groups --reset-offsets --group readers --execute "$@"; }
 # "0 100 200": what a group committed for the partitions of a topic.

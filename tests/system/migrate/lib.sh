@@ -5,7 +5,7 @@ command -v kcat >/dev/null || skip_all "kcat is not installed"
 export KAFKA_NODE_OPTS=${KAFKA_NODE_OPTS:--XX:TieredStopAtLevel=1}
 
 replicas=3 first_broker=0
-ours=$tools/skiff theirs=$root/tests/compat/kafka-node.sh
+ours=$built_skiff theirs=$root/tests/compat/kafka-node.sh
 config_of() { echo "$work/cluster/$1/server.properties"; }
 all_nodes() { (cd "$work/cluster" && echo [0-9]*); }
 tool() { "$ours" "$1" --bootstrap-server "$bootstrap" "${@:2}"; }

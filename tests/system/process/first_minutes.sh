@@ -104,6 +104,10 @@ must "a formatted directory is taken" await 10 greeted formatted
 check "the cluster has its id" grep -q "in cluster $id" "$work/formatted.log"
 check "what Kafka's tool made stays as it is" test -e "$work/formatted/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 ends TERM "$server_pid" 0
+meta=$(<"$work/formatted/meta.properties")
+echo "log.dirs=$work/formatted" >"$work/format.properties"
+check "it may be formatted again" "$skiff" storage format -t "$id" -c "$work/format.properties"
+same "and keeps its ids" "$meta" "$(<"$work/formatted/meta.properties")"
 formatted 0 "$work/strange" AAAAAAAAQAyAAAAAAAAAAA
 start_server other --override "port=$port" --override "log.dirs=$work/strange" --override "metadata.log.dir=$work/formatted"
 wait "$server_pid"

@@ -2,6 +2,7 @@
 
 #include "common/checked.h"
 #include "common/mem.h"
+#include "common/mutant.h"
 
 const char *const ANOMALY_NAMES[ANOMALY_COUNT] = {"lost",         "duplicated",   "reordered",  "corrupt",
                                                   "aborted_read", "wrong_offset", "log_rewind", "commit_rewind"};
@@ -220,7 +221,7 @@ void judge_read(struct judge *judge, const struct judge_record *record)
     struct judge_cursor *cursor = cursor_of_record(judge, record);
     if (!stamp || stamp->partition != place.partition || stamp->sequence < 0 || stamp->sequence >= p->sent) {
         count_anomaly(judge, ANOMALY_CORRUPT, place, place.offset);
-    } else if (stamp->is_aborted) {
+    } else if (stamp->is_aborted && !MUTANT("cli_verify_takes_aborted_record")) {
         count_anomaly(judge, ANOMALY_ABORTED_READ, place, stamp->sequence);
     } else if (ranges_has(&p->unknown, stamp->sequence)) {
         return;
