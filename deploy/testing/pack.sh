@@ -53,7 +53,7 @@ pack_npm() {
 
 pack_jar() {
   local arch resources=$stage/src/main/resources name=skiff-kafka-$RELEASE
-  command -v mvn >/dev/null || fail "mvn is not installed: install Maven and a JDK, 17 or later"
+  command -v mvn >/dev/null || fail "mvn is not installed: install Maven 3.10 and JDK 25"
   cp -r deploy/testing/java/{pom.xml,src} "$stage"
   set_version "$stage/pom.xml"
   install -D -m 644 LICENSE "$resources/META-INF/LICENSE"

@@ -25,7 +25,7 @@ kafka_resolve() {
 }
 kafka_fetch() {
   [[ -e $kafka_dir/resolved ]] && return
-  if ! mvn -q -B -f "$kafka_root/tests/compat/pom.xml" dependency:copy-dependencies -Dkafka.version="$kafka_version" \
+  if ! mvn -q -B -f "$kafka_root/tests/compat/pom.xml" validate dependency:copy-dependencies -Dkafka.version="$kafka_version" \
     -DoutputDirectory="$kafka_dir/libs" >"$kafka_dir/maven.log" 2>&1; then
     echo "mvn could not fetch Apache Kafka $kafka_version: see $kafka_dir/maven.log" >&2
     return 1

@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Apache Kafka's broker and tools, for tests/compat/kafka.sh: only resolved and copied, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>java</relativePath>
+  </parent>
   <artifactId>kafka-reference</artifactId>
-  <version>1</version>
   <properties>
     <kafka.version>4.3.1</kafka.version>
     <scala.version>2.13</scala.version>

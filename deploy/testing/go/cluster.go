@@ -44,9 +44,8 @@ func Start(t testing.TB, options ...Option) *Kafka {
 func (c *Cluster) For(t testing.TB) *Kafka {
 	k := &Kafka{Bootstrap: c.Bootstrap, Brokers: c.Brokers, t: t, cluster: c}
 	for _, node := range c.nodes {
-		own := node
-		own.kafka = k
-		k.Nodes = append(k.Nodes, &own)
+		node.kafka = k
+		k.Nodes = append(k.Nodes, &node)
 	}
 	t.Cleanup(func() {
 		if !t.Failed() {

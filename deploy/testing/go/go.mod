@@ -1,3 +1,3 @@
 module skiff.example/skifftest
 
-go 1.21
+go 1.27.0

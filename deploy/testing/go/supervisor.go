@@ -1,6 +1,7 @@
 package skifftest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,10 +53,7 @@ func Host(address string) Option { return Option{"--host", address} }
 
 // Launch starts a cluster outside a test, as in TestMain.
 func Launch(options ...Option) (_ *Cluster, err error) {
-	program := os.Getenv("SKIFF_BINARY")
-	if program == "" {
-		program = "skiff"
-	}
+	program := cmp.Or(os.Getenv("SKIFF_BINARY"), "skiff")
 	c := &Cluster{process: exec.Command(program, "server", "--nodes", "1", "--port", "0",
 		"--print-json", "--stdin-commands", "--exit-with-parent", "--allow-faults")}
 	for _, option := range options {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// `npx skiff ...`. Node cannot replace itself with the program, so it passes on signals and the exit status.
+// `npx skiff ...`. It passes on signals and the exit status, since process.execve() is still experimental.
 const { spawn } = require('node:child_process');
 const { constants } = require('node:os');
 const { findProgram } = require('./program');

@@ -1,7 +1,5 @@
 """Builds the wheel: as pip's build backend (PEP 517), or as `backend.py PROGRAM PLATFORM-TAGS FOLDER`."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import os
@@ -9,6 +7,7 @@ import re
 import subprocess
 import sys
 import sysconfig
+import tomllib
 import zipfile
 from pathlib import Path
 
@@ -23,7 +22,7 @@ Summary: A Kafka-compatible broker for each test
 License: Apache-2.0
 Classifier: Framework :: Pytest
 Classifier: Typing :: Typed
-Requires-Python: >=3.9
+Requires-Python: {python}
 """
 ENTRY_POINTS = """\
 [console_scripts]
@@ -46,12 +45,13 @@ def record_line(path: str, content: bytes) -> str:
 
 def read_version() -> str:
     """A wheel's name needs the spelling of PEP 440, such as 0.3.0a1 for 0.3.0-alpha.1."""
-    release: str = re.findall(r"(?m)^RELEASE := (\S+)", (ROOT / "Makefile").read_text("utf-8"))[0]
+    release: str = re.findall(r"(?m)^RELEASE := (\S+)", (ROOT / "Makefile").read_text())[0]
     return release.replace("-alpha.", "a").replace("-beta.", "b").replace("-rc.", "rc")
 
 
 def write_wheel(program: str, platforms: str, folder: str) -> str:
     version = read_version()
+    python = tomllib.loads((HERE / "pyproject.toml").read_text())["project"]["requires-python"]
     info = f"skiff_kafka-{version}.dist-info"
     tags = "".join(f"Tag: py3-none-{platform}\n" for platform in platforms.split("."))
     files = {
@@ -59,7 +59,7 @@ def write_wheel(program: str, platforms: str, folder: str) -> str:
         "skiff_kafka/py.typed": b"",
         PROGRAM: Path(program).read_bytes(),
         f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes(),
-        f"{info}/METADATA": METADATA.format(version=version).encode(),
+        f"{info}/METADATA": METADATA.format(version=version, python=python).encode(),
         f"{info}/WHEEL": f"Wheel-Version: 1.0\nGenerator: skiff\nRoot-Is-Purelib: false\n{tags}".encode(),
         f"{info}/entry_points.txt": ENTRY_POINTS.encode(),
     }

@@ -18,7 +18,7 @@ class Case(NamedTuple):
     request: Request
     kafka: Any
     skiff: Any
-    comparison: "Comparison"
+    comparison: Comparison
 
     def earlier(self, api: str) -> list[tuple[Message, Message]]:
         """The earlier requests to the APIs that match, with Kafka's responses."""

@@ -27,7 +27,7 @@ def project(value: Any, pattern: Any) -> Any:
     if isinstance(value, dict) and isinstance(pattern, dict):
         return {name: project(value.get(name), inner) for name, inner in pattern.items()}
     if isinstance(value, list) and isinstance(pattern, list) and len(value) == len(pattern):
-        return list(map(project, value, pattern))
+        return list(map(project, value, pattern, strict=True))
     return value
 
 

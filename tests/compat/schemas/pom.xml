@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Apache Avro, and what the classes and tests of Confluent's registry need. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../java</relativePath>
+  </parent>
   <artifactId>schemas</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.2</version></dependency>
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>4.37.1</version></dependency>

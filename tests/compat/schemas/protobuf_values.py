@@ -121,7 +121,7 @@ def is_same_json(a: Any, b: Any) -> bool:
     if isinstance(a, dict) and isinstance(b, dict):
         return a.keys() == {key for key in b if not key.startswith("[") or key in a} and all(is_same_json(a[key], b[key]) for key in a)
     if isinstance(a, list) and isinstance(b, list):
-        return len(a) == len(b) and all(map(is_same_json, a, b))
+        return len(a) == len(b) and all(map(is_same_json, a, b, strict=True))
     if isinstance(a, float) and isinstance(b, float) and a != b and max(abs(a), abs(b)) < 3.5e38:
         return struct.pack("f", a) == struct.pack("f", b)
     return a == b and isinstance(a, bool) == isinstance(b, bool)

@@ -92,7 +92,7 @@ def main(count, ours, *theirs):
                 status |= beside.verdict(f"PROTOBUF beside protoc, {source} to {form}", collections.Counter(files=len(made)), found)
     if theirs:
         sent = [question for question, ((text, _),) in zip(sent, written) if " group " not in text]  # the registry makes a message of a group
-        words = map(beside.difference, beside.ask([ours], "PROTOBUF", sent), beside.ask(theirs, "PROTOBUF", sent))
+        words = map(beside.difference, beside.ask([ours], "PROTOBUF", sent), beside.ask(theirs, "PROTOBUF", sent), strict=True)
         status |= beside.verdict(f"descriptors beside {theirs[-1]}", collections.Counter(files=len(sent)), [found for found in zip(sent, words) if found[1]])
     return status
 

@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The published tests of Kafka Streams and of kafka-streams-groups. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../java</relativePath>
+  </parent>
   <artifactId>streams-tests</artifactId>
-  <version>1</version>
   <properties>
     <kafka>4.3.1</kafka>
   </properties>

@@ -103,9 +103,13 @@ def is_healthy(apart_from):
 def check_standby(when, apart_from=None):
     """The groups must first move at the source, so offsets that stand still on both sides do not pass."""
     before = offsets(kafka)
-    await_that(f"{when}: the groups go on at the source", lambda: all(map(int.__gt__, offsets(kafka), before)), lambda: offsets(kafka))
+    await_that(
+        f"{when}: the groups go on at the source",
+        lambda: all(map(int.__gt__, offsets(kafka), before, strict=False)),
+        lambda: offsets(kafka),
+    )
     wanted = offsets(kafka)
-    await_that(f"{when}: their offsets come", lambda: all(map(int.__ge__, offsets(skiff), wanted)))
+    await_that(f"{when}: their offsets come", lambda: all(map(int.__ge__, offsets(skiff), wanted, strict=False)))
     await_that(f"{when}: the link is healthy" + (f", apart from {apart_from}" if apart_from else ""), lambda: is_healthy(apart_from))
 
 

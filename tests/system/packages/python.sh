@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/packages/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 need python3 openssl
-libraries=(pytest==9.2.0 pytest-xdist==3.9.0 confluent-kafka==2.16.2 freezegun==1.5.5)
+libraries=(pytest==9.2.0 pytest-xdist==3.9.0 confluent-kafka==2.17.0 freezegun==1.5.5)
 fetch python3 -m venv "$work/venv"
 fetch "$work/venv/bin/pip" download --dest "$bare/wheels" pip==26.3.1 "${libraries[@]}"
 

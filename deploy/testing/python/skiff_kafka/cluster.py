@@ -1,7 +1,5 @@
 """Runs `skiff server --nodes`, and turns each method into a line on its stdin (broker/cli/fixture/README.md)."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

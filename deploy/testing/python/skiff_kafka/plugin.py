@@ -1,7 +1,5 @@
 """pytest's fixture `kafka`, and the marker of that name."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from typing import Any
 
@@ -26,10 +24,11 @@ def kafka(request: pytest.FixtureRequest) -> Iterator[Kafka]:
         yield cluster
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    report = (yield).get_result()
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
     if report.failed:
         for fixture in (getattr(item, "funcargs", None) or {}).values():
             if isinstance(fixture, Kafka) and (warnings := fixture.warnings()):
                 report.sections.append(("Kafka broker warnings", warnings))
+    return report

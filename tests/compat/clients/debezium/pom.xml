@@ -1,14 +1,16 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Debezium's source for MariaDB and its JDBC sink. They must use the Jackson of Connect. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>debezium</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-mariadb</artifactId>
-      <version>3.5.0.Final</version>
+      <version>3.6.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>com.fasterxml.jackson.core</groupId>
@@ -19,7 +21,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-jdbc</artifactId>
-      <version>3.5.0.Final</version>
+      <version>3.6.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>io.strimzi</groupId>

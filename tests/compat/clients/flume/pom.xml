@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Flume's agent with its Kafka source and sink. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>flume</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.flume.flume-ng-sources</groupId>

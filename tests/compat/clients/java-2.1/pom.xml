@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The oldest Java client that Apache Kafka 4 serves: only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>java-2.1</artifactId>
-  <version>1</version>
   <properties>
     <!-- The folder in tests/compat/java with what this version calls otherwise. -->
     <client.api>since-2.1</client.api>

@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The last Java client of the 3.x line: only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>java-3.9</artifactId>
-  <version>1</version>
   <properties>
     <!-- The folder in tests/compat/java with what this version calls otherwise. -->
     <client.api>since-3.9</client.api>

@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The newest Java client: only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>java-4</artifactId>
-  <version>1</version>
   <properties>
     <!-- The folder in tests/compat/java with what this version calls otherwise. -->
     <client.api>since-3.9</client.api>

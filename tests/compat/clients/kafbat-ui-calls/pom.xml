@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Kafbat UI 1.5.0 uses Confluent's build of the 3.9 client. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>kafbat-ui-calls</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

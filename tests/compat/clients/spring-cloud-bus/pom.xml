@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Spring Cloud's config server, its client and the bus on Kafka. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>spring-cloud-bus</artifactId>
-  <version>1</version>
   <dependencyManagement>
     <dependencies>
       <dependency>

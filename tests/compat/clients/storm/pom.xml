@@ -1,19 +1,21 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- Storm's Kafka spout and bolt, and its local cluster. Only resolved, nothing is built from this. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../java</relativePath>
+  </parent>
   <artifactId>storm</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-kafka-client</artifactId>
-      <version>2.8.3</version>
+      <version>2.8.4</version>
     </dependency>
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-server</artifactId>
-      <version>2.8.3</version>
+      <version>2.8.4</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>

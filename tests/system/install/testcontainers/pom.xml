@@ -1,9 +1,11 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The libraries of RoundTrip.java: only resolved and copied. -->
   <modelVersion>4.0.0</modelVersion>
-  <groupId>skiff.tests</groupId>
+  <parent>
+    <groupId>skiff.tests</groupId><artifactId>parent</artifactId><version>1</version>
+    <relativePath>../../../compat/java</relativePath>
+  </parent>
   <artifactId>testcontainers</artifactId>
-  <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.testcontainers</groupId>

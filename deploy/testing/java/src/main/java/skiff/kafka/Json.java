@@ -1,30 +1,30 @@
 package skiff.kafka;
 
+import static java.util.stream.Collectors.joining;
+
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /** Reads the JSON that skiff writes, which has no white space. A library could clash with the version that the application uses. */
 record Json(Object value) {
     static Json parse(String text) { return new Json(new Parser(text).value()); }
 
     static String write(Object value) {
-        if (value instanceof Map<?, ?> map) {
-            var members = map.keySet().stream().map(name -> write(name) + ":" + write(map.get(name)));
-            return members.collect(Collectors.joining(",", "{", "}"));
-        }
-        if (value instanceof List<?> list) return list.stream().map(Json::write).collect(Collectors.joining(",", "[", "]"));
-        if (value instanceof byte[] bytes) return '"' + Base64.getEncoder().encodeToString(bytes) + '"';
-        if (!(value instanceof String text)) return String.valueOf(value);
-        var letters = text.chars().mapToObj(c -> c < ' ' || c == '"' || c == '\\' ? "\\u%04x".formatted(c) : String.valueOf((char) c));
-        return letters.collect(Collectors.joining("", "\"", "\""));
+        return switch (value) {
+            case Map<?, ?> map -> map.keySet().stream().map(key -> write(key) + ":" + write(map.get(key))).collect(joining(",", "{", "}"));
+            case List<?> list -> list.stream().map(Json::write).collect(joining(",", "[", "]"));
+            case byte[] bytes -> '"' + Base64.getEncoder().encodeToString(bytes) + '"';
+            case String text -> text.chars().mapToObj(Json::escape).collect(joining("", "\"", "\""));
+            case null, default -> String.valueOf(value);
+        };
     }
 
-    Json get(String name) { return new Json(((Map<?, ?>) value).get(name));
-    }
+    private static String escape(int c) { return c < ' ' || c == '"' || c == '\\' ? "\\u%04x".formatted(c) : String.valueOf((char) c); }
+
+    Json get(String name) { return new Json(((Map<?, ?>) value).get(name)); }
     List<Json> items() { return ((List<?>) value).stream().map(Json::new).toList(); }
     String text() { return (String) value; }
     long number() { return value == null ? -1 : Long.parseLong(text()); }
