@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Makes docs/reference/tested-clients.md from what matrix.sh found (build/compat/results).
+"""Makes docs/reference/tested-clients.md and results.txt from what matrix.sh found (build/compat/results).
 
-Clients that were not run, or on one system only, keep what the document says of them. The exit status is 1 when the two systems
+Clients that were not run, or on one system only, keep what results.txt says of them. The exit status is 1 when the two systems
 differ, or something fails, and differences.txt does not say why, or when it explains what does not happen.
 
   report.py [--results DIR]
-  report.py --print      the document from its own results and the committed tables
+  report.py --print      the document from results.txt and the other committed tables
 """
 # alone: after the clients
 
@@ -16,6 +16,7 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DOCUMENT = ROOT / "docs" / "reference" / "tested-clients.md"
+RECORD = HERE / "results.txt"
 SYSTEMS = ("skiff", "kafka")
 SUITES = (HERE / "kafka-tests.txt", HERE / "streams-tests.txt", HERE.parent / "suites" / "results.txt",
           HERE / "librdkafka-tests.txt")  # each a section; see kafka_tests.py and librdkafka_score.py
@@ -36,8 +37,10 @@ runs them. They have [run on Skiff once](../use/clients.md#ksqldb-and-other-prog
 ## Clients
 
 Each client runs the same test program against three nodes of Skiff and three nodes of Apache Kafka
-{kafka}. The program has several [cases](#what-a-case-does). A case is skipped if the client or the
-broker lacks the feature. Click a client's name to see the result of each case.
+{kafka}. Its [cases](../../tests/compat/clients/cases.txt) cover compression, idempotence, groups,
+transactions and a killed leader, among other things. A case is skipped if the client or the broker
+lacks the feature. The [result of each case](../../tests/compat/clients/results.txt) is kept beside
+the tests.
 
 - The clients `*-logins` test TLS and SASL, and the clients `share-*` test share groups.
 - The clients `*-calls` are not the tools themselves. They only send the requests that those tools
@@ -54,6 +57,11 @@ REPEATING = """
 
 The client `registry-java` is built from source. For it, set `SCHEMA_REGISTRY` to a checkout of
 Confluent's registry.
+"""
+
+RECORD_HEAD = """\
+# The last result of each case of the client matrix, written by report.py.
+# A line "[CLIENT] VERSION" is followed by that client's cases, as CASE | on Skiff | on Kafka.
 """
 
 
@@ -88,21 +96,25 @@ def read_results(folder):
     return clients
 
 
-def read_document():
-    """What the document says now, in the form of read_results()."""
-    clients, current = {}, None
-    for line in DOCUMENT.read_text().splitlines() if DOCUMENT.exists() else ():
-        if line.startswith("<!-- client: "):
-            current = clients.setdefault(line.split()[2], {"version": "", "cells": {}})
-        elif line.startswith("<!-- end"):
-            current = None
-        elif current is not None and line.startswith("Version: "):
-            current["version"] = line.removeprefix("Version: ")
-        elif current is not None and line.startswith("| "):
-            case, *cells = [cell.strip() for cell in line.strip("|").split("|")]
-            if case not in ("case", "---"):
-                current["cells"][case] = {system: cell for system, cell in zip(SYSTEMS, cells) if cell}
+def read_record():
+    """What results.txt says, in the form of read_results()."""
+    clients = {}
+    for line in RECORD.read_text().splitlines():
+        if heading := re.fullmatch(r"\[(\S+)\] ?(.*)", line):
+            current = clients[heading[1]] = {"version": heading[2], "cells": {}}
+        elif line and not line.startswith("#"):
+            case, *cells = [cell.strip() for cell in line.split("|")]
+            current["cells"][case] = {system: cell for system, cell in zip(SYSTEMS, cells) if cell}
     return clients
+
+
+def write_record(clients, cases):
+    lines = []
+    for client, found in sorted(clients.items()):
+        lines += ["", f"[{client}] {found['version']}"]
+        for case in order_of(found["cells"], cases):
+            lines.append(" | ".join([case, *(found["cells"][case].get(system, "") for system in SYSTEMS)]))
+    RECORD.write_text(RECORD_HEAD + "".join(line.rstrip() + "\n" for line in lines))
 
 
 def merge(old, new):
@@ -167,30 +179,24 @@ def table(header, rows):
     return "".join("| " + " | ".join(line) + " |\n" for line in lines)
 
 
-def section(client, found, cases):
-    rows = [[case, *(found["cells"][case].get(system, "") for system in SYSTEMS)] for case in order_of(found["cells"], cases)]
-    return f"\n<!-- client: {client} -->\n## {client}\n\nVersion: {found['version']}\n\n" + table(["case", "Skiff", "Kafka"], rows) + "<!-- end of client -->\n"
-
-
-def render(clients, cases, differences):
+def render(clients, differences):
     kafka = re.search(r"<kafka.version>(.*?)<", (ROOT / "tests/compat/pom.xml").read_text()).group(1)
-    overview = [[f"[{name}](#{name.replace('.', '')})", found["version"], *(count(found, system) for system in SYSTEMS)]
-                for name, found in sorted(clients.items())]
+    overview = [[name, found["version"], *(count(found, system) for system in SYSTEMS)] for name, found in sorted(clients.items())]
     text = INTRODUCTION.format(kafka=kafka) + "\n" + table(["client", "version", "on Skiff", f"on Kafka {kafka}"], overview)
     explained = [[client.replace("*", "all"), case, kind.replace("-", " "), why] for client, case, kind, why in differences]
     text += "\nIn these cases a client fails, or Skiff and Kafka differ:\n\n" + table(["client", "case", "result", "why"], explained)
     text += "".join("\n" + suite.read_text() for suite in SUITES if suite.exists())
-    text += REPEATING + "\n## What a case does\n\n" + table(["case", "what"], cases)
-    return text + "".join(section(name, found, cases) for name, found in sorted(clients.items())) + "<!-- end -->\n"
+    return text + REPEATING + "<!-- end -->\n"
 
 
 def main():
     results = pathlib.Path(sys.argv[2]) if sys.argv[1:2] == ["--results"] else ROOT / "build" / "compat" / "results"
     cases, differences = read_table(HERE / "cases.txt", 2), read_table(HERE / "differences.txt", 4)
     if sys.argv[1:] == ["--print"]:
-        return print(render(read_document(), cases, differences), end="")
-    clients = merge(read_document(), read_results(results))
-    DOCUMENT.write_text(render(clients, cases, differences))
+        return print(render(read_record(), differences), end="")
+    clients = merge(read_record(), read_results(results))
+    write_record(clients, cases)
+    DOCUMENT.write_text(render(clients, differences))
     complaints = judge(clients, differences)
     print("\n".join(f"not ok - {complaint}" for complaint in complaints) or f"ok - {DOCUMENT.name}: {len(clients)} clients; every difference has its reason")
     return 1 if complaints else 0
