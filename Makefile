@@ -114,7 +114,7 @@ endif
 #   pure, system   only `system` may call the operating system; `pure` is linked into the simulator, too
 #   hot            tests spend most of their time here, so gcc's address sanitizer checks inline. Calls compile in a third less time
 #   small          no record passes through it, so a release compiles it for size
-#   cold           like small, and not optimized with sanitizers, which would take longer than it saves
+#   cold           like small, and not optimized in builds for tests, which would take longer than it saves
 define FOLDER
 $(foreach used,$(filter-out $(FOLDERS),$3),$(error $1 may not use $(used), which does not stand above it in the Makefile))
 FOLDERS += $1
@@ -204,7 +204,7 @@ PURE := $(foreach f,$(FOLDERS),$(if $(filter pure,$(TRAITS_$f)),$f))
 BY_CALLS := $(if $(filter asan,$(MODE)$(CC_IS_CLANG)),--param=asan-instrumentation-with-call-threshold=0)
 FLAGS_system := -D_GNU_SOURCE
 FLAGS_small := $(if $(filter release,$(MODE)),-Os)
-FLAGS_cold := $(FLAGS_small) $(if $(filter asan tsan,$(MODE)),-O0)
+FLAGS_cold := $(FLAGS_small) $(if $(filter asan tsan cov mutants,$(MODE)),-O0)
 FLAGS_OF = $(foreach trait,$(TRAITS_$1),$(FLAGS_$(trait))) $(if $(filter hot,$(TRAITS_$1)),,$(BY_CALLS)) -Ibuild/inc/$(subst /,.,$1)
 SOURCES := $(filter-out proto/kmsgc% $(LEFT_OUT),$(sort $(wildcard $(FOLDERS:=/*.c))))
 # The objects of some sources or patterns; the archives of a folder and of all that it may use.
