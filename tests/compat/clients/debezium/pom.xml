@@ -10,7 +10,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-mariadb</artifactId>
-      <version>3.6.0.Final</version>
+      <version>3.5.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>com.fasterxml.jackson.core</groupId>
@@ -21,7 +21,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-jdbc</artifactId>
-      <version>3.6.0.Final</version>
+      <version>3.5.0.Final</version>
       <exclusions>
         <exclusion>
           <groupId>io.strimzi</groupId>

@@ -10,12 +10,12 @@
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-kafka-client</artifactId>
-      <version>2.8.4</version>
+      <version>2.8.3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-server</artifactId>
-      <version>2.8.4</version>
+      <version>2.8.3</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
