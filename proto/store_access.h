@@ -8,7 +8,7 @@
 
 enum store_access {
     STORE_ACCESS_NONE = 0,      /* it has no store, or is too old to tell */
-    STORE_ACCESS_UNCLAIMED = 1, /* no topic has needed the store yet, or skiff.version is below 8 */
+    STORE_ACCESS_UNCLAIMED = 1, /* no topic has needed the store yet */
     STORE_ACCESS_UNKNOWN = 2,
     STORE_ACCESS_OWNER = 3,
     /* With these the broker neither writes nor deletes. */

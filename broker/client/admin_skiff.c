@@ -1,16 +1,15 @@
 /* Requests that only Skiff serves. See admin.h. */
 #include "broker/client/client_internal.h"
-#include "proto/released_forms.h"
 
 #define DELETED_TIMEOUT_MS 15000
 #define LINK_CHANGE_MS     10000 /* less than a broker waits for a source that it relays to */
 
-/* The software version is for an older node, which gets the same request as ApiVersions. */
+/* A node without the key, such as one of Apache Kafka, gets the same request as ApiVersions. */
 static enum kafka_error ask_for_report(struct client *client, int32_t node, int16_t key, struct api_versions_request request,
                                        struct api_versions_response **out)
 {
     request.client_software_name = SLICE_LITERAL(PRIVATE_SOFTWARE_NAME);
-    request.client_software_version = slice_str(released_form_software_version(key));
+    request.client_software_version = slice_str(api_name(key));
     request.node_id = -1;
     *out = client_ask(client, node, REQUEST_OF_TOOLS(key), &request);
     return ERROR_OF(client, *out);
@@ -41,7 +40,8 @@ enum kafka_error admin_query_links(struct client *client, int32_t node, uint32_t
         .endpoint_type = CLIENT_BROKERS, .skiff_link = pb_pack_in(arena, &query->base), .skiff_shard = (int32_t)shard};
     const struct describe_cluster_response *response = client_ask(client, node, REQUEST_OF_TOOLS(PRIVATE_API_QUERY_LINKS), &request);
     *out = response ? pb_unpack_in(arena, &skiff__link_answer__descriptor, response->skiff_link) : NULL;
-    if (*out || !response || response->error_code) return ERROR_AND_MESSAGE_OF(client, response);
+    bool is_unserved = response ? !*out && !response->error_code : client_error(client) == KAFKA_UNSUPPORTED_VERSION;
+    if (!is_unserved) return ERROR_AND_MESSAGE_OF(client, response);
     return client_judge(client, KAFKA_UNSUPPORTED_VERSION,
                         SLICE_LITERAL("that broker has no links: it is not Skiff, or an older one. Send the command to the destination"));
 }
@@ -111,7 +111,7 @@ const struct delete_topics_response *deleted_topics_ask(struct client *client, e
     (void)client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
                        response->skiff_error_message);
     if (!response->skiff_action)
-        client_complain(client, "this cluster keeps no deleted topics: that needs skiff.version 8, see docs/operate/upgrade.md");
+        client_complain(client, "this cluster keeps no deleted topics: it is not Skiff, or an earlier release");
     else if (response->skiff_error_message.n == 0)
         client_complain(client, "%s. `skiff topic deleted` shows what is kept now", kafka_error_name(response->skiff_error_code));
     return NULL;

@@ -260,7 +260,8 @@ void *client_ask_node(struct client *client, struct client_node *node, struct re
     if (kind.is_change) client_announce_change(client);
     if (is_private && !check_tool_api(client, node, kind.api_key, &is_private)) return NULL;
     if (is_private) return ask_in_version(client, node, kind, kind.max, request);
-    kind.api_key = api_kafka_key(kind.api_key);
+    if (api_kafka_key(kind.api_key) == API_API_VERSIONS) kind.api_key = API_API_VERSIONS;
+    if (private_api_is_of_tools(kind.api_key)) return refuse_as_unserved(client, node, kind.api_key, kind.max);
     ASSERT(kind.api_key < CLIENT_API_KEYS && kind.min <= kind.max);
     if (kind.is_unnegotiated) return ask_in_version(client, node, kind, kind.max, request);
     if (!client_negotiate(client, node)) return NULL;

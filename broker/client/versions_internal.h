@@ -87,7 +87,7 @@ void *client_ask(struct client *client, int32_t node, struct request_versions ki
 #define REQUEST_UPDATE_FEATURES        VERSIONS(UPDATE_FEATURES, 1, 2)
 #define REQUEST_WRITE_MARKERS          VERSIONS(WRITE_TXN_MARKERS, 1, 1)
 
-/* A key of proto/tool_apis.def. A node that does not serve it gets the released form, in one of the versions up to that of the key. */
+/* A key of proto/tool_apis.def. If the key has the messages of ApiVersions, a node that does not serve it gets ApiVersions. */
 #define REQUEST_OF_TOOLS(key) ((struct request_versions){key, 0, api_version_max(key), false, false})
 
 #endif

@@ -146,10 +146,6 @@ static void on_registration_refused(struct controller_channel *cc, const Skiff__
 {
     enum kafka_error error = outcome ? (enum kafka_error)outcome->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     const char *text = outcome ? outcome->error_message : "no outcome";
-    if (error == KAFKA_UNSUPPORTED_VERSION && cc->disks.claims(cc->disks.user).has_unread)
-        text = "A start with a log directory that cannot be used needs skiff.version 4. Repair the directory, or take it out of log.dirs.";
-    else if (error == KAFKA_UNSUPPORTED_VERSION && cc->follower_count > 0)
-        text = "Several shards need skiff.version 4. Set num.shards=1, or upgrade all nodes and run `skiff features upgrade`.";
     if (cc->refusal != error) cc->refusal_count = 0;
     cc->refusal = error;
     cc->refusal_count++;
@@ -211,9 +207,7 @@ static Skiff__PartitionList **list_damaged_and_lost(struct arena *arena, const s
     return controller_partition_lists(arena, all, count, list_count);
 }
 
-/* Below SKIFF_LEVEL_STORAGE a start without one directory would cost the claims of all. So such a broker has itself refused there. So has
- * one with shards, whose folders a node of that time would not find. */
-static Skiff__FeatureRange **list_features(struct arena *arena, const struct disk_claims *claims)
+static Skiff__FeatureRange **list_features(struct arena *arena)
 {
     Skiff__FeatureRange **pointers = arena_calloc(arena, FEATURE_COUNT, sizeof *pointers);
     for (size_t i = 0; i < FEATURE_COUNT; i++) {
@@ -224,8 +218,6 @@ static Skiff__FeatureRange **list_features(struct arena *arena, const struct dis
         memcpy(pointers[i]->name, FEATURES[i].name, size);
         pointers[i]->level_min = FEATURES[i].level_min;
         pointers[i]->level_max = FEATURES[i].level_max;
-        if ((claims->has_unread || claims->has_shards) && strcmp(FEATURES[i].name, "skiff.version") == 0)
-            pointers[i]->level_min = SKIFF_LEVEL_STORAGE;
     }
     return pointers;
 }
@@ -274,7 +266,7 @@ static void send_registration(struct controller_channel *cc)
     request.lists_replicas = true;
     request.has_offline_directory = claims.has_offline;
     if (!cc->is_damage_told) request.damaged = list_damaged_and_lost(&arena, &claims, &request.n_damaged);
-    request.features = list_features(&arena, &claims);
+    request.features = list_features(&arena);
     request.n_features = FEATURE_COUNT;
     controller_send(cc, &cc->registration, PRIVATE_API_REGISTER_BROKER, &request.base, &skiff__register_broker_response__descriptor,
                     on_registration_answer);

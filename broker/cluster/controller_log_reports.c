@@ -2,7 +2,6 @@
 #include "broker/cluster/controller_internal.h"
 #include "common/checked.h"
 #include "common/mem.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/salvage.h"
 
 #define LOG_REPORTS_PER_REQUEST 1000
@@ -38,7 +37,6 @@ void controller_send_log_reports(struct controller_channel *cc)
         log->end_offset = report->end_offset;
         log->refuses_truncation = report->refuses_truncation;
         log->lacks_only_oldest = report->lacks_only_oldest;
-        if (image_feature_level(cc->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG && !salvage_follows_rollback(cc->image)) continue;
         log->has_crashed = report->has_crashed;
         log->is_complete = report->is_complete;
         log->start_offset = report->start_offset;

@@ -12,7 +12,6 @@
 #include "proto/net/stand_in.h"
 #include "proto/private_api.h"
 #include "proto/refusal.h"
-#include "proto/released_forms.h"
 
 const struct handler handlers[] = {
 #define HANDLER(api_key_, version_min_, version_max_, function, operation_, resource_, scope_)                                             \
@@ -145,18 +144,6 @@ static bool find_request_body(const struct request *request, struct slice *body)
     return true;
 }
 
-/* A released form gets the row of its private key, and so its right, its shards and its handler. It keeps Kafka's key for the response,
- * the metrics and the audit log. Before a login only ApiVersions gets here, and then it is nothing else. */
-static void adopt_released_form(struct call *call, const void *message)
-{
-    int16_t key = released_form_key(call->api_key, message);
-    if (key == call->api_key || request_origin(call->request).proof == PROOF_PENDING) return;
-    call->handler = handler_find(key);
-    if (call->api_key != API_API_VERSIONS || !call->request->connection) return;
-    const struct api_versions_request *request = message;
-    connection_set_software(call->request->connection, request->client_software_name, request->client_software_version);
-}
-
 static enum request_progress serve_call(struct call *call, const void *message)
 {
     struct dispatch *dispatch = call->dispatch;
@@ -199,7 +186,6 @@ enum request_progress dispatch_request(void *user, struct request *request)
         return REQUEST_DONE;
     }
     call->arena.cap = call->arena.used + request_response_budget(&call->cost, has_version && describes_things(handler) ? message : NULL);
-    if (has_version) adopt_released_form(call, message);
     if (request->api_key == API_SHARE_FETCH) share_tag_connection(dispatch, request);
     if (dispatch->faults && has_version && fault_inject(call, message)) return REQUEST_BLOCKED;
     bool may_outlive_call = call->fault != NULL; /* fault_answer() may hold the answer back */

@@ -25,7 +25,7 @@ static void refuse_coordinator(struct find_coordinator_response_coordinators *to
 static bool has_coordinators(const struct call *call, int8_t type)
 {
     if (type == COORDINATOR_OF_STATE) return call->api_version >= STATES_FROM && has_share_groups(call);
-    return type == COORDINATOR_OF_GROUP || (type == COORDINATOR_OF_TRANSACTION && txn_coordinator_is_enabled(call->dispatch->transactions));
+    return type == COORDINATOR_OF_GROUP || type == COORDINATOR_OF_TRANSACTION;
 }
 
 static const char *topic_of_key_type(int8_t type)
@@ -111,11 +111,6 @@ static void find_coordinator_of(struct call *call, int8_t type, struct slice key
         refuse_coordinator(to, KAFKA_INVALID_REQUEST, "The key of a share group's state is GROUP:TOPIC-ID:PARTITION.");
     else if (has_coordinators(call, type))
         name_coordinator(call, type, to);
-    else if (type == COORDINATOR_OF_TRANSACTION)
-        /* Clients give up at once only with this error. They retry all others that would fit until they run out of time; librdkafka retries
-         * even UNSUPPORTED_VERSION. */
-        refuse_coordinator(to, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-                           "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`.");
     else
         refuse_coordinator(to, KAFKA_INVALID_REQUEST,
                            "Only groups (0), transactions (1) and, with share.version, the states of share groups (2) have coordinators.");

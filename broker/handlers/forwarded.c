@@ -143,17 +143,13 @@ static int16_t version_for_controller(const struct call *call)
 enum request_progress forward_part(struct call *call, const void *message, int64_t timeout_ms, struct slice body, forward_answer_fn *answer,
                                    void *state)
 {
-    /* Below this level the controller may be too old to check a right. There are no ACLs then, so the answer is known here. */
-    if (image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_SECURITY && !access_is_unlimited(&call->access) &&
-        !call_may(call, SLICE_LITERAL("*")))
-        return call_deny(call, message, call->handler->resource);
     struct forward_call *f = arena_alloc(&call->arena, sizeof *f);
     f->call = call;
     f->message = message;
     f->answer = answer;
     f->state = state;
     f->forward = (struct forward){.client = &call->access,
-                                  .api_key = feature_key_between_nodes(call_image(call), call->api_key),
+                                  .api_key = call->api_key,
                                   .api_version = version_for_controller(call),
                                   .body = body,
                                   .timeout_ms = timeout_ms,
@@ -189,11 +185,6 @@ enum request_progress forward_call(struct call *call, const void *message, int64
 
 enum request_progress handle_forwarded(struct call *call, const void *message)
 {
-    /* In its released form the controller would take this for a change of features. */
-    if (call->api_key == PRIVATE_API_CHANGE_LINK && slice_is_null(((const struct update_features_request *)message)->skiff_link)) {
-        respond_error(call, message, KAFKA_INVALID_REQUEST, SLICE_LITERAL("the change of a link is malformed"));
-        return REQUEST_DONE;
-    }
     int64_t default_ms = config_number(call->dispatch->config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS), asked_ms = default_ms;
     if (call->api_key == API_CREATE_TOPICS) asked_ms = ((const struct create_topics_request *)message)->timeout_ms;
     if (call->api_key == API_DELETE_TOPICS) asked_ms = ((const struct delete_topics_request *)message)->timeout_ms;

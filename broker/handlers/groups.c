@@ -4,7 +4,6 @@
 
 #include "common/charset.h"
 #include "common/map.h"
-#include "controller/metadata/features.h"
 
 #define AUTHORIZED_OPERATIONS_UNKNOWN INT32_MIN
 #define ERROR_TEXT_FROM               6 /* DescribeGroups */
@@ -59,13 +58,6 @@ enum request_progress handle_leave_group(struct call *call, const void *message)
     return send_one(call, GROUP_LEAVE, request->group_id, request);
 }
 
-/* Where the protocol is switched off as in Kafka, the answer has no message, as Kafka's has none. */
-static struct slice why_no_consumer_protocol(const struct call *call)
-{
-    if (image_feature_level(call_image(call), FEATURE_SKIFF) >= SKIFF_LEVEL_TRANSACTIONS) return SLICE_NULL;
-    return SLICE_LITERAL("The consumer protocol needs skiff.version 5: upgrade all nodes, then run `skiff features upgrade`.");
-}
-
 enum request_progress handle_consumer_group_heartbeat(struct call *call, const void *message)
 {
     const struct consumer_group_heartbeat_request *request = message;
@@ -74,8 +66,7 @@ enum request_progress handle_consumer_group_heartbeat(struct call *call, const v
             return call_deny(call, message, ACL_TOPIC);
     if (group_coordinator_serves_consumers(call->dispatch->groups))
         return send_one(call, GROUP_CONSUMER_HEARTBEAT, request->group_id, request);
-    struct consumer_group_heartbeat_response response = {.error_code = KAFKA_UNSUPPORTED_VERSION,
-                                                         .error_message = why_no_consumer_protocol(call)};
+    struct consumer_group_heartbeat_response response = {.error_code = KAFKA_UNSUPPORTED_VERSION};
     call_respond(call, &response);
     return REQUEST_DONE;
 }
@@ -171,10 +162,9 @@ static void describe_consumer_group(struct call *call, struct slice group_id, st
     enum kafka_error error = KAFKA_INVALID_GROUP_ID;
     const struct group_shard *shard = group_id.n ? group_coordinator_shard(call->dispatch->groups, group_id, &error) : NULL;
     out->group_id = group_id;
-    if (!group_coordinator_serves_consumers(call->dispatch->groups)) {
+    if (!group_coordinator_serves_consumers(call->dispatch->groups))
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
-        out->error_message = why_no_consumer_protocol(call);
-    } else if (!call_may(call, group_id))
+    else if (!call_may(call, group_id))
         out->error_code = KAFKA_GROUP_AUTHORIZATION_FAILED;
     else if (shard)
         group_shard_describe_consumer(shard, group_id, &call->arena, out);

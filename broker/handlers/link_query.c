@@ -80,7 +80,7 @@ static bool may_be_relayed(const Skiff__LinkRelay *relay, struct arena *arena)
     for (size_t i = 0; i < ARRAY_COUNT(allowed); i++)
         if (allowed[i] == api_kafka_key(key)) return true;
     if (key == API_INCREMENTAL_ALTER_CONFIGS) return alters_only_topics(relay, arena);
-    return api_kafka_key(key) == API_UPDATE_FEATURES && relay->api_version == 0 &&
+    return key == PRIVATE_API_CHANGE_LINK && relay->api_version == 0 &&
            codec_decode_exact(KMSG_UPDATE_FEATURES_REQUEST, 0, pb_slice(relay->body), arena, &update) == ERR_OK &&
            update.feature_updates_count == 0;
 }
@@ -107,24 +107,6 @@ static enum request_progress relay_to_source(struct call *call, const Skiff__Lin
     return REQUEST_BLOCKED;
 }
 
-/* The `promote` of release 0.2.0 relies on a gap or a missed tombstone to stop the partition. It would say that nothing is lost. */
-static void show_losses_as_stuck(const struct image *image, const Skiff__LinkAnswer *answer, struct arena *arena)
-{
-    for (size_t t = 0; t < answer->n_topics; t++) {
-        const Skiff__LinkTopicStatus *topic = answer->topics[t];
-        const struct image_topic *known = image_topic_by_name(image, slice_str(topic->name));
-        const Skiff__LinkedTopic *linked = known ? linked_topic_read(known, arena) : NULL;
-        for (size_t p = 0; linked && p < topic->n_partitions; p++) {
-            Skiff__LinkProgress *row = topic->partitions[p];
-            if (row->state != LINK_COPYING || (size_t)row->index >= linked->n_partitions) continue;
-            const Skiff__LinkedPartition *stored = linked->partitions[row->index];
-            if (stored->gap_end <= row->log_start && stored->unsure_end <= row->log_start) continue;
-            row->state = LINK_STUCK;
-            row->problem = pb_lend("it has a gap or may have missed tombstones, which this skiff cannot judge: use the nodes' version");
-        }
-    }
-}
-
 enum request_progress handle_link_query(struct call *call, const void *message)
 {
     const struct describe_cluster_request *request = message;
@@ -137,7 +119,6 @@ enum request_progress handle_link_query(struct call *call, const void *message)
     if (query->relay) return relay_to_source(call, query->relay);
     LOCAL_ARENA(arena, SIZE_MAX);
     Skiff__LinkAnswer *answer = links_answer(call->dispatch->links, query, &arena);
-    if (query->is_urgent && call->api_key == API_DESCRIBE_CLUSTER) show_losses_as_stuck(call->dispatch->image, answer, &arena);
     (void)respond_to_link_query(call, KAFKA_NONE, NULL, answer);
     return REQUEST_DONE;
 }

@@ -8,7 +8,6 @@
 #include "broker/handlers/faults.h"
 #include "common/assert.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 #include "proto/offset_origin.h"
 
 #define TOPIC_IDS_FROM 10 /* OffsetCommit */
@@ -114,7 +113,6 @@ enum request_progress handle_offset_commit(struct call *call, const void *messag
 {
     const struct offset_commit_request *request = message;
     int8_t origin = request->skiff_origin;
-    if (origin && image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) origin = OFFSET_FROM_CONSUMER;
     /* Without this check, anybody who may read a group could write its offsets while it has members. */
     if (origin && !access_allows_cluster(&call->access, ACL_ALTER)) return call_deny(call, message, ACL_CLUSTER);
     if (origin < OFFSET_FROM_CONSUMER || origin > OFFSET_FROM_OLD_LINK) return refuse_unknown_origin(call, request);
@@ -250,7 +248,6 @@ static enum kafka_error guard_txn_commit(struct txn_commit *commit, const struct
     struct office_txn *txn = &commit->group.txn;
     *txn = (struct office_txn){
         .producer_id = request->producer_id, .producer_epoch = request->producer_epoch, .transaction_version = is_v2 ? 2 : 0};
-    if (image_feature_level(dispatch->image, FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS) return KAFKA_UNSUPPORTED_VERSION;
     if (request->group_id.n == 0) return KAFKA_INVALID_GROUP_ID;
     if (request->producer_id < 0) return KAFKA_INVALID_PRODUCER_ID_MAPPING;
     if (request->producer_epoch < 0) return KAFKA_INVALID_PRODUCER_EPOCH;

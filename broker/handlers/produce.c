@@ -16,7 +16,6 @@
 #include "common/assert.h"
 #include "common/mutant.h"
 #include "common/pool.h"
-#include "controller/metadata/features.h"
 #include "proto/records/record_batch.h"
 
 #define HINTS_FROM      10 /* KIP-951 */
@@ -157,9 +156,6 @@ static struct produce_refusal check_produce_request(const struct call *call, con
         !access_allows(&call->access, ACL_WRITE, ACL_TRANSACTIONAL_ID, request->transactional_id))
         return (struct produce_refusal){KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, NULL};
     if (request->acks < -1 || request->acks > 1) return (struct produce_refusal){KAFKA_INVALID_REQUIRED_ACKS, NULL};
-    if (!slice_is_null(request->transactional_id) && image_feature_level(call_image(call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS)
-        return (struct produce_refusal){KAFKA_INVALID_TXN_STATE,
-                                        "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`."};
     return (struct produce_refusal){KAFKA_NONE, NULL};
 }
 

@@ -14,14 +14,10 @@ enum request_progress refuse_share_call(struct call *call, const void *message, 
     return REQUEST_DONE;
 }
 
-/* Where they are switched off as in Kafka, the answer has no message, as Kafka's has none. */
+/* The answer has no message, as Kafka's has none. */
 enum request_progress refuse_without_share_groups(struct call *call, const void *message)
 {
-    bool is_upgraded = image_feature_level(call_image(call), FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES;
-    return refuse_share_call(
-        call, message, KAFKA_UNSUPPORTED_VERSION,
-        is_upgraded ? SLICE_NULL
-                    : SLICE_LITERAL("Share groups need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`."));
+    return refuse_share_call(call, message, KAFKA_UNSUPPORTED_VERSION, SLICE_NULL);
 }
 
 void share_tag_connection(struct dispatch *dispatch, struct request *request)

@@ -3,7 +3,6 @@
 
 #include "broker/coordinators/share/state_batch.h"
 #include "broker/coordinators/share/state_wire.h"
-#include "controller/metadata/features.h"
 #include "proto/api.h"
 
 #define STATE_READS_MAX 64
@@ -30,9 +29,7 @@ static void add_state_request(void *context, struct state_request request)
 static const struct state_request *next_state_answer(void *context)
 {
     struct state_exchange *x = context;
-    struct state_request *request = &x->batch.requests[x->answered++];
-    if (image_feature_level(call_image(x->call), FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) request->created_ms = 0;
-    return request;
+    return &x->batch.requests[x->answered++];
 }
 
 static void answer_state_exchange(struct state_batch *batch, int64_t)

@@ -4,16 +4,8 @@
 #include "broker/coordinators/groups/core/streams/streams_topology.h"
 #include "broker/handlers/topic_creation.h"
 #include "broker/handlers/topic_view.h"
-#include "controller/metadata/features.h"
 
 #define FAILURES_NAMED 3 /* in a status */
-
-/* Where the protocol is switched off as in Kafka, the answer has no message, as Kafka's has none. */
-static struct slice why_no_streams_groups(const struct call *call)
-{
-    if (image_feature_level(call_image(call), FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES) return SLICE_NULL;
-    return SLICE_LITERAL("Streams groups need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`.");
-}
 
 /* Returns the first topic of a subtopology for which `is_bad` holds. Requests and descriptions have the same fields in different structs.
  */
@@ -122,7 +114,7 @@ enum request_progress handle_streams_group_heartbeat(struct call *call, const vo
 {
     const struct streams_group_heartbeat_request *in = message;
     if (!group_coordinator_serves_streams(call->dispatch->groups))
-        return refuse_streams_heartbeat(call, KAFKA_UNSUPPORTED_VERSION, why_no_streams_groups(call));
+        return refuse_streams_heartbeat(call, KAFKA_UNSUPPORTED_VERSION, SLICE_NULL);
     const struct slice *unusable = find_unusable_topic(call, in->topology);
     if (unusable) return refuse_topology_topic(call, *unusable);
     struct group_fan *fan = group_fan_create(call, 1, answer_streams_heartbeat);
@@ -155,7 +147,6 @@ static size_t describe_streams_group(struct call *call, struct slice id, struct 
     out->group_id = id;
     out->error_code = shard ? KAFKA_TOPIC_AUTHORIZATION_FAILED : error;
     if (shard) out->error_message = SLICE_LITERAL("The described group uses topics that the client is not authorized to describe.");
-    if (error == KAFKA_UNSUPPORTED_VERSION) out->error_message = why_no_streams_groups(call);
     return 0;
 }
 

@@ -3,7 +3,6 @@
 #include "broker/coordinators/transactions/txn_coordinator.h"
 #include "broker/handlers/handler.h"
 #include "broker/replication/replica_txn.h"
-#include "controller/metadata/features.h"
 
 #define MARKER_TIMEOUT_MS 30000      /* the request has none; this is Kafka's request.timeout.ms */
 #define MARKER_BYTES_MAX  (16 << 20) /* of all requests that wait; further markers are refused, and their coordinators repeat them */
@@ -33,7 +32,6 @@ static void on_requested_marker(struct replica_marker *marker, int64_t)
 static enum kafka_error begin_requested_marker(struct markers_call *m, const struct write_txn_markers_request_markers *from,
                                                const struct image_topic *topic, struct write_txn_markers_response_partitions *answer)
 {
-    if (image_feature_level(call_image(m->call), FEATURE_SKIFF) < SKIFF_LEVEL_TRANSACTIONS) return KAFKA_UNSUPPORTED_VERSION;
     if (m->is_late) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (!topic) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (m->call->dispatch->marker_bytes > MARKER_BYTES_MAX) return KAFKA_NOT_ENOUGH_REPLICAS;

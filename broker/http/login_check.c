@@ -20,11 +20,6 @@ static const struct login_verdict NOT_READY = {HTTP_UNAVAILABLE,
                                                "this node cannot check a login now: try again in a moment, or at another"};
 static const struct login_verdict WRONG_PASSWORD = {HTTP_UNAUTHORIZED, "the name or the password is wrong"};
 static const struct login_verdict OLD_PASSWORD = {HTTP_UNAUTHORIZED, "the brokers no longer accept the password: log in again"};
-static const struct login_verdict LOSES_ADDRESS = {
-    HTTP_FORBIDDEN, "an ACL for this user names a host, and below skiff.version 9 brokers see the console's node in the visitor's place: "
-                    "run skiff cluster upgrade, or allow it with admin.http.login.without=address"};
-
-static const struct login_verdict NEEDS_UPGRADE = {HTTP_FORBIDDEN, "this login needs skiff.version 9: run skiff cluster upgrade"};
 static const struct login_verdict NEW_TRUSTSTORE = {
     HTTP_FORBIDDEN, "the listener's truststore has been changed in the running node, and the console's has not: put it into the node's "
                     "config file, and restart the node"};
@@ -132,6 +127,7 @@ struct login_verdict login_check_password(const struct site_node *node, struct c
         inquiry->user.mechanism = (enum sasl_mechanism)mechanism;
         inquiry->user.account = hash_scram_account(node, account->stored_key);
     }
+    secret_wipe(inquiry->user.password, sizeof inquiry->user.password);
     return finish_login_inquiry(inquiry, user);
 }
 
@@ -212,16 +208,6 @@ static bool has_same_account(const struct site_node *node, const struct image *i
     return secret_equal(digest_slice(&account), digest_slice(&user->account));
 }
 
-static bool has_acl_with_host(const struct authorizer *authorizer, struct slice principal)
-{
-    if (!authorizer->is_on || map_get(&authorizer->super_users, principal)) return false;
-    MAP_FOR_EACH (&authorizer->image->acls.entries, const struct acl_entry, entry)
-        if (!slice_equal_str(entry->acl.host, "*") &&
-            (slice_equal(entry->acl.principal, principal) || slice_equal_str(entry->acl.principal, "User:*")))
-            return true;
-    return false;
-}
-
 /* On the controller's loop, which answers also while the broker's is held up. */
 static void look_up_standing(void *subject)
 {
@@ -229,21 +215,13 @@ static void look_up_standing(void *subject)
     struct console_user *user = &inquiry->user;
     struct node_security *security = controller_node_security(*inquiry->node.controller);
     const struct authorizer *authorizer = node_security_authorizer(security);
-    uint32_t level = image_feature_level(authorizer->image, FEATURE_SKIFF);
     inquiry->verdict = ADMITTED;
-    if (level == 0 || (user->is_of_catalog && !authorizer->is_loaded))
+    if (image_feature_level(authorizer->image, FEATURE_SKIFF) < SKIFF_LEVEL_MIN || (user->is_of_catalog && !authorizer->is_loaded))
         inquiry->verdict = NOT_READY;
     else if (!has_same_account(&inquiry->node, authorizer->image, user))
         inquiry->verdict = OLD_PASSWORD;
     else if (user->relies_on_certificate && node_security_has_new_truststore(security, user->listener->name))
         inquiry->verdict = NEW_TRUSTSTORE;
-    else if (level >= SKIFF_LEVEL_ACT_AS)
-        secret_wipe(user->password, sizeof user->password);
-    else if (user->method != CONSOLE_PASSWORD || user->is_of_catalog)
-        inquiry->verdict = NEEDS_UPGRADE;
-    else if (!config_console_goes_without(inquiry->node.config, "address") &&
-             has_acl_with_host(authorizer, arena_printf(&inquiry->arena, "User:%s", user->name)))
-        inquiry->verdict = LOSES_ADDRESS;
 }
 
 struct login_verdict login_check_standing(const struct site_node *node, struct console_user *user)

@@ -18,7 +18,7 @@ struct console_user {
     enum sasl_mechanism mechanism;
     struct digest account; /* of SCRAM: a hash of the user's key under the node's login_key; it changes with the password */
     bool is_of_catalog;    /* known by a token of the catalog, which may be older than this process */
-    /* Kept only below SKIFF_LEVEL_ACT_AS, where brokers know a user by nothing else. */
+    /* Only until it is checked. */
     char password[CONSOLE_PASSWORD_MAX + 1];
 };
 
@@ -28,12 +28,11 @@ struct login_verdict {
 };
 struct login_verdict login_refuse(enum http_status status, const char *format, ...) PRINTF_LIKE(2, 3);
 
-/* `user` has the name, the listener and the password, and gets the rest. */
+/* `user` has the name, the listener and the password, and gets the rest. The check wipes the password. */
 struct login_verdict login_check_password(const struct site_node *node, struct console_user *user);
 /* These two get only the listener. The token is an access token, and *expiry_ms its end by the wall clock. */
 struct login_verdict login_check_certificate(const struct site_node *node, const char *subject, struct console_user *user);
 struct login_verdict login_check_token(const struct site_node *node, const char *token, struct console_user *user, int64_t *expiry_ms);
-/* Wipes the password if the brokers do not need it. */
 struct login_verdict login_check_standing(const struct site_node *node, struct console_user *user);
 
 #endif

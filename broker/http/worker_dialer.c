@@ -44,7 +44,6 @@ bool worker_dialer_read_client_config(struct worker_dialer *dialer)
 
 struct target_inquiry {
     struct site_node node;
-    const struct listener_config *listener; /* to dial at brokers; NULL: their first */
     struct dial_target target;
     bool is_found;
 };
@@ -103,18 +102,16 @@ static void look_up_target(void *subject)
     struct target_inquiry *inquiry = subject;
     const struct site_node *node = &inquiry->node;
     const struct listener_config *first = &node->listeners->items[node->listeners->inter_broker];
-    const struct listener_config *own = inquiry->listener ? inquiry->listener : first;
     struct dial_target *target = &inquiry->target;
     const struct image_broker *broker = find_target_broker(controller_node_image(*node->controller), target);
     bool is_own = broker ? broker->id == config_node_id(node->config)
                          : is_target(target, site_own_host(first), node->ports[node->listeners->inter_broker]);
     if (is_own && node->broker_security) {
-        inquiry->is_found = set_target(target, site_own_host(own), node->ports[own - node->listeners->items], own->advertised_host);
+        inquiry->is_found = set_target(target, site_own_host(first), node->ports[node->listeners->inter_broker], first->advertised_host);
         target->is_own = true;
         aim_at_own_registry(node->config, target);
     } else if (broker) {
-        const struct image_listener *listener = inquiry->listener ? image_broker_listener(broker, slice_str(own->name)) : broker->listeners;
-        inquiry->is_found = listener && set_target(target, listener->host, listener->port, listener->host);
+        inquiry->is_found = set_target(target, broker->listeners->host, broker->listeners->port, broker->listeners->host);
     } else {
         int32_t id = find_target_controller(node, target);
         inquiry->is_found = target->is_controller = id >= 0;
@@ -128,7 +125,6 @@ enum err worker_dialer_find(struct worker_dialer *dialer, struct dial_target *ta
     static const struct inquiry_type TYPE = {look_up_target, mem_free};
     struct target_inquiry *inquiry = mem_alloc(sizeof *inquiry);
     *inquiry = (struct target_inquiry){.node = *dialer->node, .target = *target};
-    if (dialer->user && !worker_dialer_acts_for_user(dialer)) inquiry->listener = dialer->user->listener;
     if (!question_inquire(dialer->node->gate, dialer->node->controller_loop, &TYPE, inquiry)) return ERR_TIMEOUT;
     enum err err = inquiry->is_found ? ERR_OK : ERR_UNRESOLVED;
     *target = inquiry->target;
@@ -250,14 +246,14 @@ static struct credentials visitor_credentials(struct worker_dialer *dialer)
             drop_tls_key(&credentials.tls);
     }
     credentials.has_tls = protocol_has_tls(user->listener->protocol);
-    credentials.login = (struct sasl_login){.mechanism = user->mechanism, .user = user->name, .password = user->password};
+    credentials.login = (struct sasl_login){0}; /* a user has a ticket instead */
     return credentials;
 }
 
 struct dialer *worker_dialer_for(struct worker_dialer *dialer, const struct dial_target *target)
 {
     struct dialer *made = &dialer->dialers[target->is_controller];
-    if (!made->env && worker_dialer_acts_for_user(dialer)) {
+    if (!made->env && dialer->user) {
         if (!open_dialer_as_node(dialer, target->is_controller)) return NULL;
     } else if (!made->env) {
         struct credentials credentials = visitor_credentials(dialer);

@@ -3,7 +3,6 @@
  *   a visitor without a login    the brokers' first listener, with admin.http.command.config
  *   a user                       the same listener as the node itself, which then acts for the user (controller/security/act_as.h)
  *   a user, at this node         the same through a socket pair, which needs no login: a single node may lack a working one
- *   a user with a kept password  the user's listener, with that password
  *
  * One owner thread: the visit's. The functions wait for the controller's loop and for the disk. */
 #ifndef SKIFF_BROKER_HTTP_WORKER_DIALER_H
@@ -34,7 +33,6 @@ struct worker_dialer {
 void worker_dialer_init(struct worker_dialer *dialer, const struct site_node *node, const struct console_user *user, struct env *env);
 /* After all streams are closed. */
 void worker_dialer_deinit(struct worker_dialer *dialer);
-static inline bool worker_dialer_acts_for_user(const struct worker_dialer *dialer) { return dialer->user && !*dialer->user->password; }
 /* False: admin.http.command.config cannot be used, and the log says why. */
 bool worker_dialer_read_client_config(struct worker_dialer *dialer);
 

@@ -243,7 +243,7 @@ static void on_node_connected(void *user, struct channel *, int64_t)
 {
     struct worker_relay *relay = user;
     char principal[sizeof "User:" + PAGE_USER_MAX];
-    if (!worker_dialer_acts_for_user(&relay->dialer)) {
+    if (!relay->dialer.user) {
         go_on_as_visitor(relay);
         return;
     }
@@ -314,7 +314,7 @@ static void begin_call(struct worker_relay *relay)
     if (call->kind != PAGE_CALL_REGISTRY || !is_same) relay->registry_port = 0;
     if (relay->registry_port)
         connect_to_registry(relay);
-    else if (target.is_own && worker_dialer_acts_for_user(&relay->dialer))
+    else if (target.is_own && relay->dialer.user)
         connect_to_own_node(relay);
     else
         connect_to_node(relay);

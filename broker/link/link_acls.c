@@ -4,35 +4,9 @@
 #include "broker/link/core/shell_word.h"
 #include "broker/link/link_job_internal.h"
 #include "common/checked.h"
-#include "controller/metadata/features.h"
 #include "proto/private_api.h"
 
-#define ACLS_PER_REQUEST  1000
 #define WITHDRAWN_NOTE_US INT64_C(3600000000)
-
-static void on_acls_created(struct link_job *job, void *, const void *message)
-{
-    const struct create_acls_response *response = message;
-    CODEC_EACH (result, response, results) link_job_note_error(job, "an ACL is not copied", result->error_code, result->error_message);
-}
-
-/* An older controller cannot remember what a link has made, so nothing is ever removed. */
-static void add_acls_for_good(struct link_job *job, const struct acl_scope *scope)
-{
-    for (size_t at = 0; at < scope->copied_count; at += ACLS_PER_REQUEST) {
-        struct create_acls_request request = {0};
-        for (const struct acl *acl = scope->copied + at; acl < scope->copied + min_size(at + ACLS_PER_REQUEST, scope->copied_count); acl++)
-            *CODEC_ADD(&job->arena, &request, creations, create_acls_request_creations) =
-                (struct create_acls_request_creations){.resource_type = acl->resource,
-                                                       .resource_name = acl->name,
-                                                       .resource_pattern_type = acl->pattern,
-                                                       .principal = acl->principal,
-                                                       .host = acl->host,
-                                                       .operation = acl->operation,
-                                                       .permission_type = acl->permission};
-        link_job_call_own(job, job->link->links->node_id, API_CREATE_ACLS, LINK_ACLS_VERSION, &request, on_acls_created, NULL);
-    }
-}
 
 static void on_acls_synced(struct link_job *job, void *, const void *message)
 {
@@ -129,15 +103,6 @@ static struct acl *list_described_acls(struct arena *arena, const struct describ
     return acls;
 }
 
-/* Below skiff.version 9 there is no note, and no copy is ever removed. So the copies here are the chosen ACLs that exist. */
-static void find_unnoted_copies(struct link_job *job, const struct acl_scope *scope, struct noted_acls *noted)
-{
-    noted->present = arena_calloc(&job->arena, scope->copied_count, sizeof *noted->present);
-    noted->present_count = 0;
-    for (size_t i = 0; i < scope->copied_count; i++)
-        if (acl_set_has(noted->stored, &scope->copied[i])) noted->present[noted->present_count++] = scope->copied[i];
-}
-
 static bool is_new_acl(const void *user, const struct acl *acl)
 {
     const struct noted_acls *noted = user;
@@ -223,16 +188,11 @@ static void on_source_acls(struct link_job *job, void *context, const void *mess
     const struct acl *theirs = list_described_acls(&job->arena, response, &count);
     read_noted_acls(job, &noted);
     bool is_chosen = choose_acls(job, &scope, &noted, theirs, count);
-    bool has_note = image_feature_level(job->link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_LINK_ACLS;
-    if (is_chosen && !has_note) find_unnoted_copies(job, &scope, &noted);
     if (is_chosen) guard_writers(job, &scope, &noted, context);
     map_deinit(&noted.hashes);
     if (!is_chosen) return;
-    if (has_note)
-        sync_acls(job, &scope, LINK_SYNC_ACLS,
-                  sum_of_hashes(noted.note->made, noted.note->n_made) + sum_of_hashes(noted.note->found, noted.note->n_found));
-    else
-        add_acls_for_good(job, &scope);
+    sync_acls(job, &scope, LINK_SYNC_ACLS,
+              sum_of_hashes(noted.note->made, noted.note->n_made) + sum_of_hashes(noted.note->found, noted.note->n_found));
 }
 
 void link_job_copy_acls(struct link_job *job, struct withdrawn_acls *withdrawn)

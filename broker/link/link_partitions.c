@@ -3,7 +3,6 @@
 #include "broker/link/link_internal.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
 #include "proto/codec_build.h"
 #include "proto/private_api.h"
 
@@ -204,7 +203,6 @@ static int64_t tend_link_topic(struct link_topic *topic, Skiff__LinkChange *repo
     const struct metadata_response_topics *source = source_topic(&topic->link->source.view, slice_str(topic->name));
     Skiff__LinkTopicChange *change = PB_NEW(arena, link_topic_change);
     int64_t fetching = 0, delete_retention_ms = 0;
-    bool stores_losses = image_feature_level(topic->link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_STANDBY;
     if (!str_parse_i64(slice_str(link_source_setting(topic->linked, "delete.retention.ms")), &delete_retention_ms))
         delete_retention_ms = INT64_MAX;
     if (own->partition_count > topic->partition_count)
@@ -214,7 +212,7 @@ static int64_t tend_link_topic(struct link_topic *topic, Skiff__LinkChange *repo
         struct link_partition *part = renew_link_partition(topic, i, &own->partitions[i]);
         if (!part) continue;
         part->source_delete_retention_ms = delete_retention_ms;
-        copy_take_stored(&part->copy, link_partition_stored(part), stores_losses);
+        copy_take_stored(&part->copy, link_partition_stored(part));
         if (!part->has_read_last && part->state != LINK_ENDING) (void)link_partition_prepare(part);
         if (part->state == LINK_COPYING && topic->link->note) place_link_partition(part, source);
         fetching += part->fetcher != NULL;

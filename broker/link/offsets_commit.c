@@ -1,6 +1,6 @@
 /* Commits a snapshot's group offsets here. The coordinator keeps a link from lowering what a consumer has committed
- * (proto/offset_origin.h), but only from skiff.version 9 on. So offsets that have not changed at the source, or that this job has not seen
- * before, are compared with those here first. */
+ * (proto/offset_origin.h). Offsets that have not changed at the source, or that this job has not seen before, are compared with those here
+ * first. */
 #include "broker/link/offsets_internal.h"
 #include "proto/offset_origin.h"
 
@@ -102,8 +102,7 @@ static bool marks_old_offsets(struct link_job *job, const struct group_commit *c
 
 static void send_group_commit(struct link_job *job, struct group_commit *commit)
 {
-    if (link_stores_moments(job->link))
-        commit->request.skiff_origin = marks_old_offsets(job, commit) ? OFFSET_FROM_OLD_LINK : OFFSET_FROM_LINK;
+    commit->request.skiff_origin = marks_old_offsets(job, commit) ? OFFSET_FROM_OLD_LINK : OFFSET_FROM_LINK;
     if (commit->request.topics_count == 0)
         end_group_commit(job, commit, 0);
     else if (commit->group->is_share)
@@ -195,7 +194,7 @@ static void compare_link_group(struct link_job *job, struct group_commit *commit
     CODEC_INIT(offset_fetch_request, &request);
     struct offset_fetch_request_groups *wanted = CODEC_ADD(&job->arena, &request, groups, offset_fetch_request_groups);
     wanted->group_id = commit->request.group_id;
-    request.skiff_wants_origin = link_stores_moments(job->link);
+    request.skiff_wants_origin = true;
     CODEC_EACH (topic, &commit->request, topics) {
         struct offset_fetch_request_groups_topics *entry = CODEC_ADD(&job->arena, wanted, topics, offset_fetch_request_groups_topics);
         entry->name = topic->name;

@@ -4,7 +4,6 @@
 
 #include "broker/link/core/snapshots.h"
 #include "broker/link/link_job_internal.h"
-#include "controller/metadata/features.h"
 
 #define FIND_COORDINATOR_VERSION 2
 #define DESCRIBE_GROUPS_VERSION  2
@@ -65,11 +64,6 @@ struct offsets_job {
 };
 
 static inline struct offsets_job *offsets_of(struct link_job *job) { return CONTAINER_OF(job, struct offsets_job, job); }
-
-static inline bool link_stores_moments(const struct link *link)
-{
-    return image_feature_level(link->links->options.image, FEATURE_SKIFF) >= SKIFF_LEVEL_STANDBY;
-}
 
 static inline bool link_group_has_members(const struct link_group *group)
 {

@@ -43,7 +43,7 @@ static void await_linked_topics(struct link_job *job)
 static void find_old_offsets(struct offsets_job *offsets)
 {
     struct link_job *job = &offsets->job;
-    if (offsets->old_offsets != OLD_OFFSETS_UNKNOWN || !link_stores_moments(job->link)) return;
+    if (offsets->old_offsets != OLD_OFFSETS_UNKNOWN) return;
     bool has_run = offsets->generation > 0 || link_newest_moment(job->link->links->options.image, job->link->options->name, &job->arena);
     offsets->old_offsets = has_run ? OLD_OFFSETS_MARKED : OLD_OFFSETS_UNMARKED;
 }
@@ -60,8 +60,7 @@ static void begin_offsets_round(struct link_job *job)
     offsets->generation = generation;
     find_old_offsets(offsets);
     offsets->is_urgent = link_now_us(job->link) < job->hurry_until_us;
-    offsets->seeks_exact = link_stores_moments(job->link) && !offsets->is_too_large &&
-                           link_now_us(job->link) - offsets->exact_read_us >= offsets_moment_interval_us(offsets);
+    offsets->seeks_exact = !offsets->is_too_large && link_now_us(job->link) - offsets->exact_read_us >= offsets_moment_interval_us(offsets);
     map_deinit(&offsets->progress);
     map_init(&offsets->progress, env_random64(job->link->links->env));
     offsets_begin_snapshot(job);
@@ -120,15 +119,14 @@ static void request_copy_progress(struct link_job *job, int32_t broker_id, uint3
     CODEC_INIT(describe_cluster_request, &request);
     request.skiff_link = pb_pack_in(&job->arena, &query.base);
     request.skiff_shard = (int32_t)shard;
-    int16_t key = feature_key_between_nodes(job->link->links->options.image, PRIVATE_API_QUERY_LINKS);
-    link_job_call_own(job, broker_id, key, 0, &request, on_copy_progress, first_of);
+    link_job_call_own(job, broker_id, PRIVATE_API_QUERY_LINKS, 0, &request, on_copy_progress, first_of);
 }
 
 /* Offsets may pass a slow topic over only if a failover will know that, and can set them back. */
 static void choose_snapshot(struct offsets_job *offsets)
 {
     const struct link *link = offsets->job.link;
-    struct snapshot_rules rules = {link_now_us(link), link_stores_moments(link) && !offsets->is_too_large, .is_urgent = offsets->is_urgent};
+    struct snapshot_rules rules = {link_now_us(link), !offsets->is_too_large, .is_urgent = offsets->is_urgent};
     if (offsets->hurry) {
         rules.patterns = offsets->hurry->patterns;
         rules.pattern_count = offsets->hurry->n_patterns;
@@ -203,7 +201,7 @@ static void drop_replaced_copies(struct link_job *job)
 {
     const struct link *link = job->link;
     const struct offsets_job *offsets = offsets_of(job);
-    if (!offsets->stored || !link_stores_moments(link)) return;
+    if (!offsets->stored) return;
     MAP_FOR_EACH (&offsets->stored->topics, const struct snapshot_topic, taken) {
         const struct link_topic *topic = taken->role == SNAPSHOT_DELETED ? map_get(&link->topics, slice_str(taken->name)) : NULL;
         if (!topic || !is_empty_and_replaced(topic, map_get(&offsets->progress, slice_str(taken->name)))) continue;

@@ -94,7 +94,6 @@ void offsets_note_choice(struct link_job *job)
 {
     struct offsets_job *offsets = offsets_of(job);
     offsets->stored = offsets->choice.fitting;
-    if (!link_stores_moments(job->link)) return;
     offsets_recall_share_groups(job);
     const Skiff__LinkAhead *stored = read_stored_ahead(job);
     Skiff__LinkAhead *both = join_ahead(offsets, stored, offsets->ahead);
@@ -106,7 +105,7 @@ void offsets_note_choice(struct link_job *job)
 void offsets_note_commit(struct link_job *job)
 {
     struct offsets_job *offsets = offsets_of(job);
-    if (!link_stores_moments(job->link) || !offsets->choice.offsets) return;
+    if (!offsets->choice.offsets) return;
     const Skiff__LinkAhead *stored = read_stored_ahead(job);
     if (!job->has_failed && join_ahead(offsets, stored, offsets->ahead)->n_topics > offsets->ahead->n_topics)
         send_offsets_note(job, offsets->ahead, NULL);

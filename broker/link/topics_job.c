@@ -7,8 +7,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "controller/metadata/config_resource.h"
-#include "controller/metadata/features.h"
-#include "controller/metadata/setting_levels.h"
 #include "proto/private_api.h"
 
 #define TOPICS_INTERVAL_US 2000000
@@ -205,22 +203,6 @@ static void guard_topic_settings(struct topics_job *topics, const struct link_to
         count_differences(topics, &copy, change);
 }
 
-/* The source may have raised its feature level first. The controller would refuse the whole change because of one such setting. */
-static void omit_newer_settings(struct topics_job *topics, Skiff__LinkTopicChange *change)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < change->n_settings; i++) {
-        Skiff__LinkSetting *setting = change->settings[i];
-        uint32_t needed = topic_setting_level(slice_str(setting->name)).level;
-        if (needed <= image_feature_level(topics->job.link->links->options.image, FEATURE_SKIFF))
-            change->settings[count++] = setting;
-        else
-            add_topic_note(topics, ARENA_TEXT(&topics->job.arena, "topic %s: %s=%s is not copied until this cluster has skiff.version %u",
-                                              change->name, setting->name, setting->value, needed));
-    }
-    change->n_settings = count;
-}
-
 /* NULL: nothing is to be done now. */
 static Skiff__LinkTopicChange *change_of_topic(struct topics_job *topics, const struct describe_configs_response_results *described)
 {
@@ -236,7 +218,6 @@ static Skiff__LinkTopicChange *change_of_topic(struct topics_job *topics, const 
     if (is_empty_schemas(topics, source->name)) change->topic_id = pb_lend_bytes(MAP_KEY(&topics->empty_schemas));
     const char *remark = link_choose_settings(&job->arena, job->link->options, described, change);
     if (remark) link_job_note(job, arena_explain(&job->arena, "topic %s: %s", change->name, remark));
-    omit_newer_settings(topics, change);
     if (topic && described->error_code && topic->linked->n_settings > 0) {
         change->settings = topic->linked->settings;
         change->n_settings = topic->linked->n_settings;
@@ -246,7 +227,6 @@ static Skiff__LinkTopicChange *change_of_topic(struct topics_job *topics, const 
         if (topic) guard_topic_settings(topics, topic, change);
         link_trim_source_settings(change);
     }
-    if (image_feature_level(job->link->links->options.image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) change->n_source_settings = 0;
     int32_t own_count = topic ? topic->partition_count : 0;
     int64_t added = min_i64(max_i32(change->partition_count - own_count, 0), METADATA_RECORDS_PER_OPERATION_MAX - topics->new_partitions);
     topics->new_partitions += added;

@@ -43,9 +43,9 @@ static int64_t smallest_disk_bytes(struct env *env, const struct log_dir_names *
     return smallest;
 }
 
-bool default_shards_apply(struct config *config, struct env *env, int64_t cores)
+void default_shards_apply(struct config *config, struct env *env, int64_t cores)
 {
-    if (config_is_set(config, CONFIG_NUM_SHARDS)) return false;
+    if (config_is_set(config, CONFIG_NUM_SHARDS)) return;
     struct log_dir_names dirs;
     log_dir_names_init(&dirs, config);
     uint32_t count = shard_layout_find_count(env, (const char *const *)dirs.names, dirs.count, config_node_id(config));
@@ -57,5 +57,4 @@ bool default_shards_apply(struct config *config, struct env *env, int64_t cores)
     if (count > 1 || cores > 2)
         log_line(env_logger(env), LOG_INFO, "config", "num.shards is not set: the %s %u (usable cores: %lld)",
                  is_new ? "new log directories get" : "log directories keep their", count, (long long)cores);
-    return is_new && count > 1;
 }

@@ -15,8 +15,7 @@ uint32_t default_shards_for(struct node_resources resources);
 
 /* The cores that the affinity and the control group allow, or $SKIFF_CORES. 0: that variable is wrong, and stderr says why. */
 int64_t usable_cores(void);
-/* Puts the number into the config unless it has one. Call it when the directories exist, and before another thread reads the number.
- * Returns whether it has chosen several shards for new directories. */
-bool default_shards_apply(struct config *config, struct env *env, int64_t cores);
+/* Puts the number into the config unless it has one. Call it when the directories exist, and before another thread reads the number. */
+void default_shards_apply(struct config *config, struct env *env, int64_t cores);
 
 #endif

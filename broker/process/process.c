@@ -59,11 +59,11 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define CONTROLLED_SHUTDOWN_MS 10000
 #define RESIGN_US              1000000 /* another controller takes over within a round trip, or none does */
 #define RESIGN_LOOK_US         2000
-#define STATUS_ONE_SHARD       (-1) /* in place of an exit status: start again, with one shard */
 
 /* A log line of the start, held back so that a person with a wrong config sees only one line, the error. */
 struct held_line {
@@ -96,9 +96,9 @@ struct process {
     struct leaderships *led; /* NULL until the broker stops */
     uint16_t controller_port;
     bool is_controller, is_broker; /* process.roles */
-    bool needs_one_shard;          /* the cluster has refused several */
-    bool has_chosen_shards;        /* several, for new directories and without num.shards */
     bool has_controller_thread;
+    bool awaits_upgrade; /* the broker opens its logs only when `upgraded` is posted */
+    uv_sem_t upgraded;
     bool is_stopping;
     bool is_halted; /* by NODE_HALT_SIGNAL */
     struct env_timer halt_end;
@@ -229,16 +229,6 @@ static void on_broker_failed(void *user, const char *reason)
     end_process(process, 1);
 }
 
-/* A new node learns the cluster's skiff.version only when it registers. It has no data then, so it can start again. */
-static bool on_broker_unsupported(void *user)
-{
-    struct process *process = user;
-    if (!process->has_chosen_shards) return false;
-    log_line(&process->logger, LOG_INFO, "server", "num.shards is not set, so this node starts again with one shard");
-    end_process(process, STATUS_ONE_SHARD);
-    return true;
-}
-
 static void on_controller_failed(void *user, const char *reason)
 {
     struct process *process = user;
@@ -246,6 +236,12 @@ static void on_controller_failed(void *user, const char *reason)
     log_line(&process->logger, LOG_ERROR, "controller", "this node exits: %s", reason);
     (void)fflush(NULL);
     _exit(1); /* on the controller's thread: nothing may be acknowledged from now on */
+}
+
+static void on_upgraded(void *user)
+{
+    struct process *process = user;
+    if (process->awaits_upgrade) uv_sem_post(&process->upgraded);
 }
 
 /* NULL for a node that is only a broker. */
@@ -270,6 +266,7 @@ static struct controller_node_config *controller_config(struct process *process)
     c->broker_env = process->is_broker ? io_env(process->main_io) : NULL;
     c->on_update = on_update;
     c->on_failed = on_controller_failed;
+    c->on_upgraded = on_upgraded;
     c->receiver = c->user = process;
     quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
     if (process->legacy) legacy_cluster_fill(process->legacy, &c->raft);
@@ -316,6 +313,9 @@ static int start_controller(struct process *process)
     release_lines(process, LOG_INFO);
     process->controller_port = controller_node_port(process->controller);
     process->has_controller_thread = true;
+    process->awaits_upgrade = process->is_broker && controller_node_awaits_upgrade(process->controller);
+    int failed = process->awaits_upgrade ? uv_sem_init(&process->upgraded, 0) : 0;
+    ASSERT(!failed);
     service_manager_watch(process->service, "controller", io_env(process->controller_io), process->is_broker ? NULL : controller_serves,
                           process->controller);
     io_start_thread(process->controller_io, "controller");
@@ -427,7 +427,6 @@ static int listen_for_clients(struct process *process)
                                           .create_loop = create_shard_loop,
                                           .on_active = on_process_active,
                                           .on_failed = on_broker_failed,
-                                          .on_unsupported = on_broker_unsupported,
                                           .user = process};
     enum err err = broker_node_create(io_env(process->main_io), &options, &process->broker, reason);
     if (err == ERR_IN_USE) busy_port_explain(&process->listeners, !*process->options.place.path, reason);
@@ -440,14 +439,34 @@ static int choose_shards(struct process *process)
     const struct data_place *place = &process->options.place;
     int64_t cores = usable_cores();
     if (cores == 0) return 1;
-    if (process->needs_one_shard || place->is_temporary || place->is_throwaway) cores = 1;
-    process->has_chosen_shards = default_shards_apply(&process->config, io_env(process->main_io), cores);
+    if (place->is_temporary || place->is_throwaway) cores = 1;
+    default_shards_apply(&process->config, io_env(process->main_io), cores);
     return 0;
+}
+
+static void exit_at_once(int) { _exit(0); }
+
+/* The main loop must not run yet, because it would hand metadata to a broker without logs. So a signal ends the process directly, which
+ * needs a handler where the node is the first process of a container. Whoever starts the nodes one after the other is told that this one
+ * waits for its peers. */
+static void await_upgrade(struct process *process)
+{
+    struct sigaction leave = {.sa_handler = exit_at_once}, terminate, interrupt;
+    (void)sigaction(SIGTERM, &leave, &terminate);
+    (void)sigaction(SIGINT, &leave, &interrupt);
+    tell_phase(process, NODE_WAITING);
+    service_manager_enter(process->service, SERVICE_RUNNING);
+    uv_sem_wait(&process->upgraded);
+    service_manager_enter(process->service, SERVICE_RECOVERING);
+    tell_phase(process, NODE_RECOVERING);
+    (void)sigaction(SIGTERM, &terminate, NULL);
+    (void)sigaction(SIGINT, &interrupt, NULL);
 }
 
 static int start_broker(struct process *process)
 {
     char reason[CONFIG_LINE_MAX] = "";
+    if (process->awaits_upgrade) await_upgrade(process);
     return broker_node_open(process->broker, reason) ? fail_process(reason) : 0;
 }
 
@@ -723,12 +742,11 @@ static int run_process(struct process *process)
     io_run(process->main_io);
     shard_loops_stop(&process->shards);
     if (process->is_halted) env_timer_clear(io_env(process->main_io), &process->halt_end);
-    if (process->status == STATUS_ONE_SHARD && (process->is_stopping || process->is_halted)) process->status = 0;
-    tell_phase(process, process->status == STATUS_ONE_SHARD ? NODE_RECOVERING : process->status ? NODE_FAILED : NODE_STOPPED);
+    tell_phase(process, process->status ? NODE_FAILED : NODE_STOPPED);
     return process->status;
 }
 
-/* Ends what run_process() has started, which may then run again. */
+/* Ends what run_process() has started. */
 static void release_node(struct process *process)
 {
     admin_close(process->admin);
@@ -748,15 +766,7 @@ static void release_node(struct process *process)
     if (process->main_io) io_destroy(process->main_io);
     if (process->controller_io) io_destroy(process->controller_io);
     mem_free(process->legacy);
-    process->admin = NULL;
-    process->controller = NULL;
-    process->rest = NULL;
-    process->service = NULL;
-    process->broker = NULL;
-    process->legacy = NULL;
-    process->main_io = process->controller_io = NULL;
-    process->shards.count = 0;
-    process->has_controller_thread = false;
+    if (process->awaits_upgrade) uv_sem_destroy(&process->upgraded);
 }
 
 static void release_process(struct process *process)
@@ -771,15 +781,6 @@ static void release_process(struct process *process)
     mem_free(process);
 }
 
-static int run_again_with_one_shard(struct process *process)
-{
-    release_node(process);
-    process->needs_one_shard = true;
-    process->status = 0;
-    process->service = service_manager_create();
-    return resolve_listeners(process) || run_process(process);
-}
-
 static int start_process(struct process *process)
 {
     process->service = service_manager_create();
@@ -791,8 +792,7 @@ static int start_process(struct process *process)
     open_status(process);
     memory_limit_apply(&process->config, &process->logger);
     remark_on_processor(process);
-    int status = run_process(process);
-    return status == STATUS_ONE_SHARD ? run_again_with_one_shard(process) : status;
+    return run_process(process);
 }
 
 static int only_check_config(struct process *process)

@@ -3,7 +3,7 @@
 #include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
+#include "controller/control/upgrade_control.h"
 #include "controller/quorum/raft_addresses.h"
 
 #include <dirent.h>
@@ -84,11 +84,27 @@ static bool check_metadata_place(const struct config *config, bool is_only_voter
     return true;
 }
 
+static bool check_feature_settings(const struct config *config, const char *directory, const struct logger *logger)
+{
+    char reason[CONFIG_LINE_MAX];
+    struct slice initial = config->values[CONFIG_INITIAL_FEATURES].text, lost = config->values[CONFIG_UPGRADE_LOST_NODES].text;
+    if (!upgrade_check_lost_nodes(lost))
+        return refuse_start("upgrade.lost.nodes=%.*s: write node ids, separated by commas", SLICE_ARG(lost));
+    if (!feature_check_initial(initial, reason)) return refuse_start("initial.features: %s", reason);
+    uint32_t level = feature_initial_level(initial, feature_find(SLICE_LITERAL(FEATURE_SKIFF)), SKIFF_LEVEL_MIN);
+    if (level >= SKIFF_LEVEL_MIN) return true;
+    (void)snprintf(reason, sizeof reason, "initial.features: this release serves only from skiff.version %d on: remove skiff.version=%u",
+                   SKIFF_LEVEL_MIN, level);
+    if (!quorum_has_metadata(directory)) return refuse_start("%s", reason);
+    log_line(logger, LOG_WARN, "config", "%s, which has no effect on a cluster that exists", reason);
+    return true;
+}
+
 bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                          const struct logger *logger)
 {
     char reason[CONFIG_LINE_MAX];
-    if (!feature_check_initial(config->values[CONFIG_INITIAL_FEATURES].text, reason)) return refuse_start("initial.features: %s", reason);
+    if (!check_feature_settings(config, controller_directory, logger)) return false;
     bool has_seeds = !slice_is_null(find_other_seed(config, listeners));
     bool is_only_voter = !has_seeds && listeners->voter_count == 1 && listeners->voters[0].id == config_node_id(config);
     if (!check_metadata_place(config, is_only_voter, controller_directory, logger)) return false;

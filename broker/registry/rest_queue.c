@@ -5,7 +5,6 @@
  * from the catalog that has it. */
 #include "broker/registry/rest_internal.h"
 #include "common/checked.h"
-#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -76,7 +75,6 @@ static void decide_visit(struct rest_visit *visit)
                                        .content_type = visit->content_type,
                                        .body = writer_slice(&visit->body),
                                        .takes_new_members = visit->takes_new_members,
-                                       .may_have_old_nodes = image_feature_level(&rest->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION,
                                        .access = &access,
                                        .cluster_id = rest->image.cluster_id,
                                        .catalog_bytes_max = schemas_bytes_max(rest->options.config),
@@ -98,7 +96,7 @@ static void serve_rest_visit(struct rest_visit *visit)
                        "Raise schema.registry.max.bytes, or delete versions permanently",
                        visit->principal, rest->topic.catalog.bytes, schemas_bytes_max(rest->options.config));
     }
-    const char *refusal = visit->answer.batch ? schemas_topic_check_append(&rest->topic) : NULL;
+    const char *refusal = visit->answer.batch ? schemas_topic_check_policy(&rest->topic) : NULL;
     if (refusal) registry_refuse(&visit->answer, REGISTRY_STORE_FAILED, "%s", refusal);
     if (!visit->answer.batch) {
         end_visit(visit);

@@ -8,7 +8,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/salvage.h"
 
 #include <stdio.h>
@@ -89,13 +88,12 @@ static bool has_history_of(const struct replica *replica, const struct aside_ref
     return (last >= p->log_start ? plog_epoch_at(replica->log, last) : replica_tier_epoch_at(replica, last)) == refill->end_epoch;
 }
 
-/* A replica in the ISR has all that was committed, unless an unclean election came between, or its leader has lost records, too. Below the
- * level unclean elections are not recorded. */
+/* A replica in the ISR has all that was committed, unless an unclean election came between, or its leader has lost records, too. */
 static bool is_refilled(void *manager, const struct aside_refill *refill)
 {
     const struct replica_manager *m = manager;
     const struct replica *replica = replica_find(m, refill->topic_id, refill->partition);
-    if (!replica || image_feature_level(m->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return false;
+    if (!replica) return false;
     const struct partition *p = &replica->partition;
     bool is_in_sync = (p->role == PARTITION_FOLLOWER || p->role == PARTITION_LEADER) && isr_has(p->isr, p->local);
     return is_in_sync && p->durable_end >= refill->committed_end && !has_unclean_election_since(m, replica->target, refill->last_epoch) &&

@@ -58,7 +58,7 @@ bool replica_is_cleanable(const struct replica *replica)
 {
     const struct replica_manager *m = replica->manager;
     return replica->settings->log.is_compacted && replica->partition.role != PARTITION_OFFLINE && !m->is_closing &&
-           m->cleaner->settings.is_enabled && replica_peers_may_ask(m);
+           m->cleaner->settings.is_enabled;
 }
 
 /* Whether a cleaning would remove tombstones. Answers of the other replicas are awaited for one look, which saves a second cleaning. */

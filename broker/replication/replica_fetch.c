@@ -13,7 +13,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 
 #define NEWS_DELAY_US 5000 /* a waiting follower learns a new high watermark at most this late; usually with the next record */
 #define SILENT_AFTER_US 5000000 /* a follower that has sent no request for so long is probably down */
@@ -614,14 +613,13 @@ static void park(struct replica_fetch *request, int64_t deadline_us)
 
 /* ---- a follower's progress ---- */
 
-/* Such a follower begins anew when it has the answer. One of an earlier release does not, and would stay out of the ISR. */
+/* Such a follower begins anew when it has the answer. */
 static bool has_doubtful_start(const struct replica_fetch *request, const struct replica *replica, const struct fetch_position *position)
 {
     const struct partition *p = &replica->partition;
     if (position->log_start < position->offset || position->offset <= p->log_start || MUTANT("doubtful_start_joins")) return false;
     size_t at = (size_t)partition_find(p, request->replica_id);
     return !isr_has(partition_maximal_isr(p), at) && !p->replicas[at].is_electable &&
-           image_feature_level(request->manager->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG &&
            replica_is_start_doubtful(replica, position->offset, position->last_fetched_epoch, p->log_start);
 }
 

@@ -39,13 +39,11 @@ static void end_front_turn(struct front_cuts *cuts)
     look_at_front_soon(cuts, 0);
 }
 
-/* A compacted log has its cleaner, and a tiered one must keep its segments as the store will get them. Nodes of 0.1.0 take the gap at the
- * front of a segment for damage. */
+/* A compacted log has its cleaner, and a tiered one must keep its segments as the store will get them. */
 static bool may_cut_replica(const struct replica *replica)
 {
     return replica && replica_used_log(replica) && replica->partition.role != PARTITION_OFFLINE && log_dir_is_filling(replica->dir) &&
-           !replica->settings->log.is_compacted && !replica->settings->is_tiered && !replica_tier_state(replica)->is_on &&
-           replica_peers_may_ask(replica->manager);
+           !replica->settings->log.is_compacted && !replica->settings->is_tiered && !replica_tier_state(replica)->is_on;
 }
 
 static void on_front_cut(struct plog_cleaning *cleaning, enum err err, int64_t)

@@ -80,7 +80,6 @@ struct replica_manager {
     struct log_limit wrong_broker_lines;
     int64_t broker_epoch;
     bool is_closing;
-    enum leader_acks_rule acks_rule; /* replica_metadata.c */
     bool are_flushes_late;           /* replica_disk.c */
     struct env_turn_end turn_end;
     struct replica_counters counters; /* each file updates its own counters */

@@ -13,7 +13,6 @@
 #include "common/mutant.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/demotion.h"
-#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -578,8 +577,7 @@ static void on_stop(struct env_timer *timer, int64_t now_us)
         env_timer_set(m->env, timer, now_us + STOP_AGAIN_US);
         return;
     }
-    m->set->stop.done(m->set->stop.user,
-                      err == ERR_OK && disks_mark_clean(m->disks, (int32_t)image_feature_level(m->image, FEATURE_SKIFF)));
+    m->set->stop.done(m->set->stop.user, err == ERR_OK && disks_mark_clean(m->disks));
 }
 
 void replica_manager_stop(struct replica_manager *m, void (*done)(void *user, bool is_clean), void *user)

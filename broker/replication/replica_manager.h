@@ -67,7 +67,6 @@ struct replica_manager_options {
     bool counts_unflushed;                   /* log.flush.policy=os */
     bool trusts_producers;                   /* produce.records.check=headers */
     int64_t flush_stall_ms;                  /* log.flush.stall.ms */
-    int64_t demotion_timeout_ms;             /* demotion_configured_ms() */
     int64_t replica_lag_max_ms;              /* replica.lag.time.max.ms */
     int64_t fetch_wait_max_ms;               /* replica.fetch.wait.max.ms */
     int32_t fetch_partition_bytes;           /* replica.fetch.max.bytes */
@@ -435,7 +434,7 @@ struct replica_info {
     int64_t size_bytes;
     size_t replica_count, isr_count;
     bool is_under_min_isr;
-    bool is_cleanable;   /* its topic, this node and skiff.version allow compaction */
+    bool is_cleanable;   /* its topic and this node allow compaction */
     int64_t cleaned_end; /* plog_cleaned_end() */
     int64_t lowest_cut;  /* replica_lowest_cut() */
     struct uuid directory_id;

@@ -9,7 +9,6 @@
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/demotion.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/offline_notes.h"
 
 #define PREFETCHED_REPLICAS 16
@@ -44,7 +43,6 @@ static void feed_assignment(const struct replica *replica, const struct image_pa
                      .isr = isr.ids,
                      .isr_count = isr.count,
                      .leader_acks = (enum leader_acks)now->leader_acks,
-                     .acks_rule = m->acks_rule,
                      .flush_rule = (enum flush_rule)now->flush_rule},
     };
     /* Without this a batch that waits for a move or a flush could be appended in a later leadership than the one that took it. */
@@ -84,7 +82,7 @@ static void report_lost(const struct replica *replica, const struct image_topic 
     struct replica_manager *m = replica->manager;
     int32_t id = m->options.node_id;
     bool is_counted_on = node_ids_contain(image_isr(now), id) || node_ids_contain(image_elr(now), id);
-    bool is_unnoted = offline_notes_are_kept(m->image) && !offline_note_is_away(topic, replica->target.partition, id);
+    bool is_unnoted = !offline_note_is_away(topic, replica->target.partition, id);
     if ((is_counted_on || is_unnoted) && m->channel) controller_channel_on_offline(m->channel, &replica->target, 1);
 }
 
@@ -239,18 +237,6 @@ static void apply_broker_configs(struct replica_manager *m)
     }
 }
 
-static void choose_acks_rule(struct replica_manager *m)
-{
-    int32_t neighbours[NEIGHBOURS_MAX];
-    if (image_feature_level(m->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LEADER_ACKS)
-        m->acks_rule = LEADER_ACKS_WITH_CONSENT;
-    else if (demotion_timeout_us(m->image, m->options.demotion_timeout_ms) > 0 &&
-             demotion_neighbours(m->image, m->options.node_id, neighbours))
-        m->acks_rule = LEADER_ACKS_IF_NEEDED;
-    else
-        m->acks_rule = LEADER_ACKS_ALWAYS;
-}
-
 /* To be called when brokers or their notes have changed: other replicas may now join an ISR, and leaders may have other addresses. */
 static void apply_brokers(struct replica_manager *m, const struct broker_list *brokers)
 {
@@ -277,7 +263,6 @@ void replica_manager_apply(struct replica_manager *m, const struct image_delta *
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
     note_schemas_handover(m, delta);
-    if (delta->brokers.count || delta->features_changed) choose_acks_rule(m);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) apply_removed_topic(m, delta->topics_removed.items[i]);
     if (delta->deleted_changed || delta->broker_configs.count) deleted_logs_apply(m);
     for (uint32_t i = 0; i < delta->topics_configured.count; i++) apply_topic_config(m, delta->topics_configured.items[i]);
@@ -303,7 +288,6 @@ void replica_manager_apply_all(struct replica_manager *m)
     if (!is_started(m) || m->is_closing) return;
     settings_cache_clear(m->settings);
     tiers_on_metadata(m->tiers);
-    choose_acks_rule(m);
     take_rates(m);
     take_cordons(m);
     cleaner_configure(m->cleaner);

@@ -2,7 +2,6 @@
 #include "broker/replication/replica_peers_internal.h"
 
 #include "broker/replication/replica_cleaner_internal.h"
-#include "controller/metadata/features.h"
 #include "proto/net/connection.h"
 #include "proto/pb.h"
 #include "proto/private_api.h"
@@ -16,11 +15,6 @@ struct peers *replica_peers_create(const struct peer_network *network)
 {
     return peers_create(network,
                         (struct peer_options){.purpose = "peer", .response_bytes_max = PEER_ANSWER_BYTES_MAX, .is_transient = true});
-}
-
-bool replica_peers_may_ask(const struct replica_manager *m)
-{
-    return image_feature_level(m->image, "skiff.version") >= SKIFF_LEVEL_STORAGE;
 }
 
 bool replica_send_peer_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, const Skiff__ReplicaRequest *body)
@@ -44,7 +38,7 @@ bool replica_send_cleaner_request(struct peer_call *call, const struct replica *
     cleaner.wanted_end = wanted_end;
     request.body_case = SKIFF__REPLICA_REQUEST__BODY_CLEANER;
     request.cleaner = &cleaner;
-    return replica_peers_may_ask(replica->manager) && replica_send_peer_request(call, replica, broker_id, &request);
+    return replica_send_peer_request(call, replica, broker_id, &request);
 }
 
 const Skiff__CleanerResponse *replica_cleaner_response(const void *response)

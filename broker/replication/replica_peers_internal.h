@@ -6,12 +6,10 @@
 #include "broker/replication/replica_internal.h"
 #include "gen/replica_rpc.pb-c.h"
 
-/* Whether skiff.version allows these questions. */
-bool replica_peers_may_ask(const struct replica_manager *manager);
 /* Sends `body` with the replica's partition. The caller sets only call->done. False: that broker is not registered. */
 bool replica_send_peer_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, const Skiff__ReplicaRequest *body);
 /* Asks how far another replica is compacted, and has it compact up to `wanted_end`. The caller sets only call->done. False: nothing was
- * sent, because that broker is not registered or may not be asked. */
+ * sent, because that broker is not registered. */
 NODISCARD bool replica_send_cleaner_request(struct peer_call *call, const struct replica *replica, int32_t broker_id, int64_t wanted_end);
 /* Takes the `response` of done(). NULL: the broker did not answer, or answered with an error. */
 const Skiff__CleanerResponse *replica_cleaner_response(const void *response);

@@ -4,7 +4,6 @@
 #include "broker/replication/replica_link_internal.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 
 #define REPORT_SOON_US  20000 /* one request then has all partitions of a change */
 #define REPORT_AGAIN_US 1000000
@@ -15,11 +14,6 @@ struct log_reporter {
     bool is_due_soon;
 };
 static struct report_part *report_part(const struct replica *replica) { return REPLICA_PART(replica, report); }
-
-static bool has_reports(const struct replica_manager *m)
-{
-    return image_feature_level(m->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
-}
 
 bool replica_is_refusing(const struct replica *replica)
 {
@@ -94,12 +88,10 @@ static void on_report_due(struct env_timer *timer, int64_t now_us)
         int32_t leader_epoch = epoch_to_report(replica);
         if (leader_epoch >= 0) reports[count++] = describe_log(replica, leader_epoch);
     }
-    /* The timer goes on below the level, too, because raising the level changes no partition. */
     if (count > 0) env_timer_set(m->env, timer, now_us + REPORT_AGAIN_US);
-    if (count == 0 || !has_reports(m)) {
+    if (count == 0) {
         mem_free(reports);
         reports = NULL;
-        count = 0;
     }
     controller_channel_report_logs(m->channel, reports, count);
 }
@@ -115,7 +107,7 @@ bool replica_refuses_truncation(const struct replica *replica, int64_t offset, i
 {
     const struct partition *p = &replica->partition;
     struct replica_manager *m = replica->manager;
-    if (offset >= p->high_watermark || !has_reports(m) || replica_follows_unclean_election(replica)) return false;
+    if (offset >= p->high_watermark || replica_follows_unclean_election(replica)) return false;
     if (replica_is_linked(replica) && p->high_watermark == p->log_start) return false; /* it has only begun at the source's start */
     /* The leader has committed at least as many records of its own since. Then fewer are set aside if its history stays. */
     if (leader_high_watermark >= p->high_watermark || MUTANT("follower_never_refuses")) return false;
@@ -140,7 +132,7 @@ void replica_refuse_start(const struct replica *replica, int64_t from, int64_t e
 {
     const struct partition *p = &replica->partition;
     struct replica_manager *m = replica->manager;
-    if (!has_reports(m) || !partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
+    if (!partition_is_vouched_for(p) || MUTANT("follower_never_refuses")) return;
     report_part(replica)->refusal = (struct log_refusal){.has_refused = true, .is_about_start = true, .refused_epoch = p->leader_epoch};
     env_mark(m->env, "a follower refused a log start");
     log_line(

@@ -20,7 +20,7 @@ static bool store_has_next(const struct claim_facts *facts)
 bool claim_needs_topics(const struct claim_facts *facts)
 {
     if (facts->own.generation > 0) return facts->read == OWNER_ABSENT && !facts->has_manifests;
-    return facts->has_level && (facts->read == OWNER_ABSENT || facts->own.is_recovered);
+    return facts->read == OWNER_ABSENT || facts->own.is_recovered;
 }
 
 /* A store from before skiff.version 8 has no owner object. Its topics tell whose it is. */
@@ -52,7 +52,6 @@ static bool has_own_generation(const struct claim_facts *facts)
 static bool may_write_with(const struct claim_facts *facts, enum store_access access)
 {
     if (access == STORE_ACCESS_OWNER) return has_own_generation(facts);
-    if (access == STORE_ACCESS_UNCLAIMED) return !facts->has_level;
     return (access == STORE_ACCESS_MISSING && MUTANT("tier_writes_to_any_store")) ||
            (access == STORE_ACCESS_OLDER && MUTANT("tier_writes_to_older_copy")) ||
            (access == STORE_ACCESS_BEHIND && MUTANT("tier_writes_from_behind")) ||
@@ -134,7 +133,6 @@ struct claim_step claim_decide(const struct claim_facts *facts)
     enum store_access access = access_of_facts(facts);
     struct claim_step step = {.access = access, .may_write = may_write_with(facts, access), .proposal = facts->own};
     step.proposal.sequence++;
-    if (!facts->has_level) return step;
     if (store_has_next(facts)) return confirm_next(step);
     if (is_takeover(facts, access)) return raise_generation(facts, step, TAKEOVER_JUMP);
     if (is_raise_due(facts, access)) return raise_generation(facts, step, 1);

@@ -6,7 +6,6 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -295,10 +294,7 @@ static void on_exported(void *user, enum err err, int64_t)
     segment->bytes = export->batches.length;
     for (size_t i = 0; i < export->chunk_count; i++)
         segment->max_timestamp_ms = max_i64(segment->max_timestamp_ms, export->chunks[i].max_timestamp_ms);
-    if (image_feature_level(tier_of_job(job)->tiers->manager->image, FEATURE_SKIFF) >= SKIFF_LEVEL_STORE_PROBES)
-        probe_store(job, put_tier_batches);
-    else
-        put_tier_batches(job);
+    probe_store(job, put_tier_batches);
 }
 
 static void begin_segment_copy(struct tier_job *job, int64_t from)

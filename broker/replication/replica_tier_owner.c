@@ -7,7 +7,6 @@
 #include "common/crc32c.h"
 #include "common/mem.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/records.h"
 
@@ -346,7 +345,6 @@ void tier_owner_on_metadata(struct tier_owner *owner)
     if (!owner->is_running) facts->first_generation = max_i64(image->store_owner.generation, image->store_owner.next_generation) + 1;
     owner->is_running = true;
     facts->own = image->store_owner;
-    facts->has_level = image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     facts->is_ordered = is_takeover_ordered(image);
     if (facts->own.token == facts->new_token) facts->new_token = env_random64(owner_env(owner)) | 1;
     if (is_new) {

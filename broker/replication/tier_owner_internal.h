@@ -40,7 +40,6 @@ struct claim_facts {
     /* The metadata. */
     struct image_store_owner own;
     int64_t own_age_us; /* since `own` changed, or the broker started */
-    bool has_level;     /* skiff.version allows `own` to change */
     bool has_manifests; /* only set before the first generation, or without an owner object */
     bool is_ordered;    /* by `skiff store take-over` */
     /* The store. */

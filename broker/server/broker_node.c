@@ -165,12 +165,7 @@ static void take_refusal(struct broker_shard *shard, struct shard_turn *turn)
     shard_turn_end(turn, true);
 }
 
-static void end_after_refusal(struct broker_node *node, bool)
-{
-    bool is_unsupported = node->refusal_error == KAFKA_UNSUPPORTED_VERSION;
-    if (is_unsupported && node->options.on_unsupported && node->options.on_unsupported(node->options.user)) return;
-    node->options.on_failed(node->options.user, node->refusal);
-}
+static void end_after_refusal(struct broker_node *node, bool) { node->options.on_failed(node->options.user, node->refusal); }
 
 void broker_node_on_refused(struct broker_node *node, enum kafka_error error, const char *message)
 {
@@ -178,10 +173,10 @@ void broker_node_on_refused(struct broker_node *node, enum kafka_error error, co
         error == KAFKA_INCONSISTENT_CLUSTER_ID
             ? ": its log.dirs were made for another cluster than the controllers' metadata: name that cluster's controllers in "
               "controller.quorum.voters, or choose other log.dirs"
-            : "";
+        : error == KAFKA_UNSUPPORTED_VERSION ? ": bring the cluster to a skiff.version that this release has (docs/operate/upgrade.md)"
+                                             : "";
     (void)snprintf(node->refusal, sizeof node->refusal, "the controller refuses broker %d: %s (%s)%s", config_node_id(node->options.config),
                    message && *message ? message : kafka_error_message(error), kafka_error_name(error), way_out);
-    node->refusal_error = error;
     shard_round(node, take_refusal, end_after_refusal);
 }
 

@@ -44,9 +44,6 @@ struct broker_node_options {
     void (*on_active)(void *user, int64_t now_us);
     /* The node cannot go on, and the process must end: its disks failed, the controller refused it, or the metadata has a newer version. */
     void (*on_failed)(void *user, const char *reason);
-    /* Optional. Called when the controller has refused the broker for its feature levels, as it does if the cluster allows no shards yet.
-     * If it returns false, on_failed() follows. */
-    bool (*on_unsupported)(void *user);
     void *user;
 };
 

@@ -158,7 +158,6 @@ struct replica_manager_options broker_replica_options(const struct config *confi
     options.counts_unflushed = strcmp(config_text(config, CONFIG_LOG_FLUSH_POLICY), "os") == 0;
     options.trusts_producers = strcmp(config_text(config, CONFIG_PRODUCE_RECORDS_CHECK), "headers") == 0;
     options.flush_stall_ms = config_number(config, CONFIG_LOG_FLUSH_STALL_MS);
-    options.demotion_timeout_ms = demotion_configured_ms(config);
     options.replica_lag_max_ms = config_number(config, CONFIG_REPLICA_LAG_TIME_MAX_MS);
     options.fetch_wait_max_ms = config_number(config, CONFIG_REPLICA_FETCH_WAIT_MAX_MS);
     options.fetch_partition_bytes = (int32_t)config_number(config, CONFIG_REPLICA_FETCH_MAX_BYTES);

@@ -6,7 +6,6 @@
 #include "common/mem.h"
 #include "controller/metadata/config_describe.h"
 #include "controller/metadata/config_resource.h"
-#include "controller/metadata/features.h"
 #include "gen/catalog.pb-c.h"
 #include "proto/codec.h"
 
@@ -48,10 +47,9 @@ static void add_catalog_settings(const struct catalog_sources *sources, struct a
     }
 }
 
-/* A restore could not tell a partition whose objects are all lost from one that has none yet. Older releases refuse the field. */
+/* A restore could not tell a partition whose objects are all lost from one that has none yet. */
 static void add_copied_partitions(const struct image *image, const struct image_topic *topic, Skiff__CatalogTopic *out)
 {
-    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
     out->copied_partitions = mem_calloc((size_t)topic->partition_count, sizeof *out->copied_partitions);
     for (int32_t i = 0; i < topic->partition_count; i++)
         if (image_tier_get(image, topic->id, i)->manifest_token != 0) out->copied_partitions[out->n_copied_partitions++] = i;

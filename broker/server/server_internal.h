@@ -82,7 +82,6 @@ struct broker_node {
     struct term_history terms;   /* from METADATA_UPDATE_TERMS */
     int64_t noted_producer_id;   /* image.next_producer_id when the disks were last told; -1: they have not been */
     bool is_listening;
-    enum kafka_error refusal_error;
     char refusal[CONFIG_LINE_MAX];
     struct {
         void (*done)(void *user, bool is_clean);

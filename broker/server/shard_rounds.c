@@ -114,7 +114,6 @@ static void merge_shard_claims(struct broker_node *node, bool)
     struct disk_claims *all = &disks->claims;
     empty_arena(&disks->arena);
     *all = disks->parts[0].claims;
-    all->has_shards = true;
     for (uint32_t i = 1; i < node->layout.count; i++) {
         const struct disk_claims *part = &disks->parts[i].claims;
         for (size_t d = 0; d < part->directory_count; d++) all->directories[all->directory_count++] = part->directories[d];
@@ -123,7 +122,6 @@ static void merge_shard_claims(struct broker_node *node, bool)
         all->lost = join_targets(&disks->arena, all->lost, &all->lost_count, part->lost, part->lost_count);
         all->was_clean &= part->was_clean;
         all->has_offline |= part->has_offline;
-        all->has_unread |= part->has_unread;
     }
     disks->on_gathered(disks->user);
 }

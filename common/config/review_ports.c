@@ -77,7 +77,7 @@ static void review_listener_port(struct config *config, const struct listeners *
                                   listener->host, listener->port);
     if (config->is_legacy && listener->is_controller) port = LEGACY_PORTS;
     if (demands_login(config, listeners_settings_name(listeners, listener), listener->protocol)) {
-        add_port(config, port, config->is_legacy && listener->is_implied ? "nothing is allowed, from skiff.version 9 on" : NULL, NULL);
+        add_port(config, port, NULL, NULL);
         return;
     }
     const char *rights = rights_without_login(config, true,

@@ -1,6 +1,5 @@
 #include "controller/control/acl_control.h"
 
-#include "controller/control/feature_control.h"
 #include "controller/metadata/image_limits.h"
 
 #define LOOKS_MAX       1000000 /* at ACLs and patterns, for the filters of one request: some hundredths of a second */
@@ -38,7 +37,7 @@ struct refusal acl_create_one(struct control *control, const struct acl *acl, st
 /* All ACLs of a request take effect together: an ALLOW must not count before the DENY that comes with it. */
 void acl_create(struct control *control, const struct create_acls_request *request, struct create_acls_response *response)
 {
-    struct refusal of_all = feature_check_level(control, SKIFF_LEVEL_SECURITY, "ACLs");
+    struct refusal of_all = NOT_REFUSED;
     struct acl_set *created = arena_alloc(control->arena, sizeof *created);
     if (request->creations_count > METADATA_RECORDS_PER_OPERATION_MAX)
         of_all = REFUSE(control, INVALID_REQUEST, "Create at most %d ACLs at a time.", METADATA_RECORDS_PER_OPERATION_MAX);

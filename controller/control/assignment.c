@@ -2,7 +2,6 @@
 
 #include "common/assert.h"
 #include "common/mutant.h"
-#include "controller/control/feature_control.h"
 #include "controller/metadata/cordon.h"
 
 static bool has_active(const struct image *image, struct node_ids replicas)
@@ -91,7 +90,7 @@ void assignment_first_state(const struct image *image, struct node_ids replicas,
         if (image_is_active(image, replicas.ids[i])) state->isr[state->isr_count++] = replicas.ids[i];
     ASSERT(state->isr_count > 0);
     state->leader = state->isr[0];
-    if ((int32_t)state->isr_count >= min_isr || image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
+    if ((int32_t)state->isr_count >= min_isr) return;
     for (uint32_t i = 0; i < replicas.count && !MUTANT("new_partition_has_no_elr"); i++)
         if (!image_is_active(image, replicas.ids[i])) state->elr[state->elr_count++] = replicas.ids[i];
 }

@@ -218,26 +218,16 @@ static void add_registration(struct control *control, const Skiff__RegisterBroke
     records_cut(control->records);
 }
 
-/* The broker is fenced until it has recovered, so it leaves every ISR. It leaves the ELRs, too, where it cannot prove what it holds.
- * Without lists of replicas its directories count together. */
+/* The broker is fenced until it has recovered, so it leaves every ISR. It leaves the ELRs, too, where it cannot prove what it holds. */
 static void judge_previous_replicas(struct control *control, const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
 {
     const char *doubt = why_claim_fails(before, request);
-    if (request->lists_replicas && offline_notes_are_kept(control->image)) {
-        bool has_all_directories = doubt ? !why_directories_fail(before, request) : cluster_has_directories(before, request);
-        uint32_t count = replica_claims_judge(control, before, request, has_all_directories);
-        if (count > 0)
-            refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
-                              "broker %d may have lost records, so %u of its replicas no longer count as complete: %s", before->id, count,
-                              doubt ? doubt : "their logs are damaged, outdated or gone");
-        return;
-    }
-    if (doubt)
+    bool has_all_directories = doubt ? !why_directories_fail(before, request) : cluster_has_directories(before, request);
+    uint32_t count = replica_claims_judge(control, before, request, has_all_directories);
+    if (count > 0)
         refusal_log_write(&control->refusals, REFUSAL_REGISTRATION,
-                          "broker %d may have lost records, so its replicas no longer count as complete: %s", before->id, doubt);
-    replication_broker_leaves(control, before->id, doubt ? BROKER_LEAVES_ISR_AND_ELR : BROKER_LEAVES_ISR, request->damaged,
-                              request->n_damaged);
-    offline_notes_on_removed(control, before->id);
+                          "broker %d may have lost records, so %u of its replicas no longer count as complete: %s", before->id, count,
+                          doubt ? doubt : "their logs are damaged, outdated or gone");
 }
 
 void cluster_register_broker(struct control *control, const Skiff__RegisterBrokerRequest *request, enum previous_session previous,
@@ -285,7 +275,7 @@ void cluster_fence_broker(struct control *control, int32_t broker_id)
     const struct image_broker *broker = image_broker_get(control->image, broker_id);
     if (!broker || broker->fenced) return;
     link_old_copies_on_leaving(control, broker_id);
-    replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR, NULL, 0);
+    replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR);
     records_add_broker_change(control->records, broker, true, broker->in_controlled_shutdown);
     records_cut(control->records);
 }
@@ -309,7 +299,7 @@ static void shut_down(struct control *control, const struct image_broker *broker
 {
     control->records->announce = true;
     link_old_copies_on_leaving(control, broker->id);
-    replication_broker_leaves(control, broker->id, BROKER_LEAVES_ISR, NULL, 0);
+    replication_broker_leaves(control, broker->id, BROKER_LEAVES_ISR);
     records_add_broker_change(control->records, broker, false, true);
     records_cut(control->records);
 }
@@ -381,16 +371,14 @@ static struct refusal check_only_copies(struct control *control, int32_t broker_
 void cluster_unregister_broker(struct control *control, int32_t broker_id, struct unregister_broker_response *response)
 {
     const struct image_broker *broker = image_broker_get(control->image, broker_id);
-    struct refusal refusal = feature_check_level(control, 2, "Removals of brokers");
-    if (!is_refused(refusal) && !broker)
-        refusal = REFUSE(control, BROKER_ID_NOT_REGISTERED, "Broker ID %d is not currently registered", broker_id);
-    if (!is_refused(refusal)) refusal = move_check_removal(control, broker_id);
+    struct refusal refusal = broker ? move_check_removal(control, broker_id)
+                                    : REFUSE(control, BROKER_ID_NOT_REGISTERED, "Broker ID %d is not currently registered", broker_id);
     if (!is_refused(refusal)) refusal = check_only_copies(control, broker_id);
     response->error_code = refusal.error;
     response->error_message = refusal.message;
     if (is_refused(refusal)) return;
     /* Without its registration the broker cannot prove what it holds when it comes back. */
-    replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR_AND_ELR, NULL, 0);
+    replication_broker_leaves(control, broker_id, BROKER_LEAVES_ISR_AND_ELR);
     offline_notes_on_removed(control, broker_id);
     move_on_broker_removed(control, broker);
     records_add_unregister_broker(control->records, broker);

@@ -17,7 +17,6 @@
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/notes.h"
-#include "controller/metadata/setting_levels.h"
 #include "controller/metadata/topic_rules.h"
 #include "proto/table_status.h"
 
@@ -116,7 +115,7 @@ static struct refusal begin_named(struct config_edit *edit, enum named_kind kind
         map_count(&control->image->named[kind]) + ++edit->alteration->subscriptions_added > SUBSCRIPTIONS_MAX)
         return REFUSE(control, POLICY_VIOLATION, "%s are kept for at most %d names: remove those that are not used.", what,
                       SUBSCRIPTIONS_MAX);
-    return MUTANT("group_config_before_its_level") ? NOT_REFUSED : feature_check_level(control, SKIFF_LEVEL_TRANSACTIONS, what);
+    return NOT_REFUSED;
 }
 
 /* A request may name each resource only once, because each is decided on the state before the request. A resource that it names twice is
@@ -200,7 +199,7 @@ static struct refusal check_table_setting(struct control *control, struct slice 
         return REFUSE(control, INVALID_CONFIG,
                       "iceberg.mode needs a place for the table: set iceberg.warehouse on all nodes, such as file:///var/lake or "
                       "s3://lake/kafka, and restart them.");
-    return feature_check_level(control, SKIFF_LEVEL_TABLES, "Topics with a table");
+    return NOT_REFUSED;
 }
 
 /* The writer reads with its own rights, and no ACL protects the warehouse. `value` is new, and null if the setting is removed. */
@@ -221,18 +220,13 @@ static struct refusal check_tiering(struct control *control)
         return REFUSE(control, INVALID_CONFIG,
                       "remote.storage.enable=true needs tiered storage: set remote.log.storage.system.enable=true on all nodes, and "
                       "remote.log.storage.url on all brokers.");
-    return feature_check_level(control, SKIFF_LEVEL_TIERS, "Topics with tiered storage");
+    return NOT_REFUSED;
 }
 
 static struct refusal check_topic_value(struct control *control, struct slice topic, struct slice name, struct slice value)
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
     if (!setting) return REFUSE(control, INVALID_CONFIG, "Unknown topic config name: %.*s", SLICE_ARG(name));
-    struct setting_level needed = topic_setting_level(name);
-    if (needed.level > 0) {
-        struct refusal refusal = feature_check_level(control, needed.level, needed.topics);
-        if (is_refused(refusal)) return refusal;
-    }
     if (setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE] && topic_flag_is_on(value)) return check_tiering(control);
     if (topic_config_is_of_schemas(setting) && topic_is_written_by_brokers(topic))
         return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name, SLICE_ARG(topic));
@@ -306,18 +300,8 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
         setting == &group_config_table[GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE])
         return check_dead_letter_value(edit->control, setting, value);
     struct listener_key of_listener;
-    /* Older nodes know no limits of a listener, and store them like any unknown name. */
-    if (listener_key_parse(name, &of_listener) && !is_limit_of_listener(of_listener.key))
-        return feature_check_level(edit->control, SKIFF_LEVEL_SECURITY, "Settings of single listeners");
+    if (listener_key_parse(name, &of_listener) && !is_limit_of_listener(of_listener.key)) return NOT_REFUSED;
     if (!setting) return check_unknown_of_broker(edit, name);
-    if (setting == &config_table[CONFIG_REMOTE_LOG_STORAGE_TAKE_OVER]) {
-        struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_SAFE_DELETION, "Takeovers of the object store");
-        if (is_refused(refusal)) return refusal;
-    }
-    if (setting == &config_table[CONFIG_TRANSACTIONAL_ID_EXPIRATION_MS]) {
-        struct refusal refusal = feature_check_level(edit->control, SKIFF_LEVEL_ID_EXPIRATION, "Changes of transactional.id.expiration.ms");
-        if (is_refused(refusal)) return refusal;
-    }
     if (adds_unchecked_cordon(edit, setting, value))
         return REFUSE(edit->control, INVALID_CONFIG,
                       "A controller can only take directories out of cordoned.log.dirs: ask the broker itself, with --bootstrap-server.");
@@ -397,7 +381,6 @@ static struct refusal put_config(struct config_edit *edit, struct slice name, st
     refusal = check_table_export(edit->control, slice_str(edit->resource_name), setting, value);
     if (!is_refused(refusal)) refusal = check_min_isr_alone(edit, name);
     if (is_refused(refusal)) return refusal;
-    edit->control->records->omits_repeated_group = image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     records_add_config(edit->control->records, (Skiff__ConfigResource)edit->type, edit->resource_name, key,
                        slice_is_null(value) ? NULL : arena_text(edit->control->arena, value));
     note_min_isr(edit, name, value);

@@ -25,12 +25,6 @@ struct control_settings {
     int64_t unclean_recovery_ms;        /* unclean.recovery.timeout.ms */
 };
 
-/* The highest skiff.version that all controllers are known to support, and one of them that supports no more. */
-struct controllers_level {
-    uint32_t level; /* 0: nobody was asked */
-    int32_t node_id;
-};
-
 struct asked_node;
 struct log_reports;
 struct told_replicas;
@@ -49,8 +43,6 @@ struct control {
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
     struct budget_watch *budgets;         /* out; may be NULL */
-    struct controllers_level controllers; /* only for decisions about features */
-    const char *failed_login;             /* likewise: see node_security_failed_login() */
     const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
     int64_t wall_ms;                      /* only to be stored */

@@ -3,7 +3,6 @@
 #include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_defaults.h"
@@ -49,7 +48,7 @@ static void cancel_reassignments(struct control *control, const struct image_top
 static void note_reuse_of_name(struct control *control, const char *name)
 {
     const struct image_deleted_topic *earlier = map_get(&control->image->deleted_names, slice_str(name));
-    if (!earlier || earlier->was_name_reused || image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LONGEST_LOG) return;
+    if (!earlier || earlier->was_name_reused) return;
     struct image_deleted_topic next = *earlier;
     next.name = NULL;
     next.was_name_reused = true;
@@ -58,7 +57,6 @@ static void note_reuse_of_name(struct control *control, const char *name)
 
 const char *deletion_why_final(const struct control *control, const struct image_topic *topic)
 {
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return "that needs skiff.version 8";
     /* The state in the coordinators' topics must not come back after clients have gone on without it. */
     if (topic_is_of_coordinators(slice_str(topic->name))) return "the coordinators' topics are never kept";
     return deletion_delay_ms(control, topic) > 0 ? NULL : "no file.delete.delay.ms or log.segment.delete.delay.ms above 0 is set for it";

@@ -1,9 +1,7 @@
 #include "controller/control/feature_control.h"
 
 #include "common/array.h"
-#include "common/mutant.h"
 #include "controller/control/deletion_control.h"
-#include "controller/control/partition_edit.h"
 #include "controller/control/scram_control.h"
 
 static const Skiff__FeatureRange *find_feature_range(Skiff__FeatureRange *const *ranges, size_t count, const char *name)
@@ -25,26 +23,9 @@ struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange
     return NOT_REFUSED;
 }
 
-struct refusal feature_check_level(struct control *control, uint32_t level, const char *what)
-{
-    uint32_t now = image_feature_level(control->image, FEATURE_SKIFF);
-    if (now >= level) return NOT_REFUSED;
-    return REFUSE(control, UNSUPPORTED_VERSION,
-                  "%s need skiff.version %u, and the cluster runs %u: when all nodes are of this version, run `skiff features upgrade` or "
-                  "kafka-features upgrade "
-                  "--feature skiff.version=%u.",
-                  what, level, now, level);
-}
-
 /* ---- UpdateFeatures -------------------------------------------------------------------------------------------------- */
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
-
-/* Our other features change no record, so every controller can follow them. */
-static uint32_t limit_of_controllers(const struct control *control, const struct feature *feature)
-{
-    return strcmp(feature->name, FEATURE_SKIFF) == 0 && control->controllers.level ? control->controllers.level : feature->level_max;
-}
 
 /* NULL: all support it. */
 static const struct image_broker *find_broker_without(const struct control *control, const struct feature *feature, uint32_t level)
@@ -82,10 +63,6 @@ static struct refusal check_feature_direction(struct control *control, const str
                       "Invalid update version %u for feature %s. Can't downgrade the version of this feature without setting the upgrade "
                       "type to either safe or unsafe downgrade.",
                       wanted, feature->name);
-    /* The lower level would not understand what higher levels wrote. */
-    if (wanted < now && strcmp(feature->name, FEATURE_SKIFF) == 0)
-        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. It cannot be downgraded.", wanted,
-                      feature->name);
     if (wanted > now && type != UPGRADE)
         return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. Can't downgrade to a newer version.",
                       wanted, feature->name);
@@ -117,70 +94,9 @@ static struct refusal update_one(struct control *control, struct slice name, int
         return REFUSE(control, INVALID_UPDATE_VERSION,
                       "Invalid update version %d for feature %s. Not all brokers support it: upgrade broker %d.", level, feature->name,
                       broker->id);
-    if (wanted > now && wanted > limit_of_controllers(control, feature))
-        return REFUSE(control, INVALID_UPDATE_VERSION,
-                      "Invalid update version %d for feature %s. Controller %d supports no more than %u, or has not answered: upgrade it, "
-                      "or start it.",
-                      level, feature->name, control->controllers.node_id, control->controllers.level);
-    if (control->failed_login && strcmp(feature->name, FEATURE_SKIFF) == 0 && now < SKIFF_LEVEL_IMPLIED_LOGIN &&
-        wanted >= SKIFF_LEVEL_IMPLIED_LOGIN)
-        return REFUSE(control, INVALID_UPDATE_VERSION,
-                      "Invalid update version %d for feature %s. From level %d on, controllers demand TLS and SASL, but %s.", level,
-                      feature->name, SKIFF_LEVEL_IMPLIED_LOGIN, control->failed_login);
     struct refusal refusal = check_feature_direction(control, feature, now, wanted, type);
     if (!is_refused(refusal) && wanted != now) records_add_feature(control->records, feature->name, wanted);
     return refusal;
-}
-
-/* The last level that changes the feature, if the request names it more than once; -1: it does not name it. */
-static int32_t level_in_request(const struct control *control, const struct update_features_request *request, const char *name)
-{
-    int32_t level = -1, now = (int32_t)image_feature_level(control->image, name);
-    for (int32_t i = 0; i < request->feature_updates_count; i++) {
-        const struct update_features_request_feature_updates *asked = &request->feature_updates[i];
-        if (slice_equal_str(asked->feature, name) && (level < 0 || asked->max_version_level != now)) level = asked->max_version_level;
-    }
-    return level;
-}
-
-/* A feature that needs a higher skiff.version comes with that level, and cannot come before it. Every node that has the level has the
- * feature, too. */
-static struct refusal update_dependent_features(struct control *control, const struct update_features_request *request)
-{
-    uint32_t before = image_feature_level(control->image, FEATURE_SKIFF);
-    for (const struct feature *feature = FEATURES; feature < FEATURES + FEATURE_COUNT; feature++) {
-        if (feature->skiff_level <= before) continue;
-        int32_t asked = level_in_request(control, request, feature->name);
-        bool is_brought = level_in_request(control, request, FEATURE_SKIFF) >= (int32_t)feature->skiff_level;
-        if (is_brought && asked < 0) records_add_feature(control->records, feature->name, feature->level_first);
-        if (!is_brought && asked > 0 && !MUTANT("feature_before_its_level"))
-            return REFUSE(control, INVALID_UPDATE_VERSION,
-                          "Invalid update version %d for feature %s. It needs skiff.version %u, and the cluster runs %u: run `skiff "
-                          "features upgrade`.",
-                          asked, feature->name, feature->skiff_level, before);
-    }
-    return NOT_REFUSED;
-}
-
-/* Q-REFUSE. Unclean elections are recorded from SKIFF_LEVEL_SAFE_DELETION on. A replica that is out of sync at that step may have missed
- * one, and must not undo it later: the leader has acknowledged other records since. */
-static void assume_unclean_elections(struct control *control, const struct update_features_request *request)
-{
-    const struct image_topic *topic = NULL;
-    if (image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION ||
-        level_in_request(control, request, FEATURE_SKIFF) < (int32_t)SKIFF_LEVEL_SAFE_DELETION)
-        return;
-    for (uint32_t at = 0; (topic = image_next_topic(control->image, &at));)
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            const struct image_partition *now = &topic->partitions[i];
-            struct partition_edit edit;
-            if (now->leader_epoch == 0 || now->isr_count + now->elr_count == now->replica_count) continue;
-            records_cut(control->records);
-            partition_edit_begin(&edit, control, topic, i);
-            edit.after.unclean_epoch = now->leader_epoch;
-            edit.moves_on = true;
-            partition_edit_commit(&edit, control->records);
-        }
 }
 
 void feature_update(struct control *control, int16_t version, const struct update_features_request *request,
@@ -196,12 +112,8 @@ void feature_update(struct control *control, int16_t version, const struct updat
         response->results[i].feature = asked->feature;
         if (is_refused(refusal) && !is_refused(first)) first = refusal;
     }
-    if (!is_refused(first)) first = update_dependent_features(control, request);
     /* All or nothing (KIP-584). */
-    if (is_refused(first) || request->validate_only)
-        records_rollback(control->records);
-    else
-        assume_unclean_elections(control, request);
+    if (is_refused(first) || request->validate_only) records_rollback(control->records);
     response->error_message = SLICE_NULL;
     if (!is_refused(first)) return;
     response->results_count = 0;
@@ -216,13 +128,11 @@ void feature_bootstrap(struct control *control)
 {
     const struct config *file = control->settings->file;
     struct slice list = file ? file->values[CONFIG_INITIAL_FEATURES].text : SLICE_NULL;
-    uint32_t skiff_level = 0;
     for (const struct feature *feature = FEATURES; feature < FEATURES + FEATURE_COUNT; feature++) {
-        uint32_t level = feature_initial_level(list, feature, feature->level_first), limit = limit_of_controllers(control, feature);
-        if (level > limit) level = limit;
-        if (strcmp(feature->name, FEATURE_SKIFF) == 0) skiff_level = level;
-        if (level && feature->skiff_level <= skiff_level) records_add_feature(control->records, feature->name, level);
+        uint32_t level = feature_initial_level(list, feature, feature->level_first);
+        if (level < feature->level_min) level = feature->level_min;
+        if (level) records_add_feature(control->records, feature->name, level);
     }
-    if (skiff_level >= SKIFF_LEVEL_SECURITY) scram_bootstrap(control);
-    if (skiff_level >= SKIFF_LEVEL_SAFE_DELETION) deletion_bootstrap(control);
+    scram_bootstrap(control);
+    deletion_bootstrap(control);
 }

@@ -9,12 +9,10 @@
 
 /* Refuses a broker that does not support one of the image's finalized levels, and says which. */
 struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange *const *ranges, size_t count);
-/* Refuses `what` with UNSUPPORTED_VERSION while the finalized skiff.version is below `level`: it cannot be written yet. */
-struct refusal feature_check_level(struct control *control, uint32_t level, const char *what);
-/* UpdateFeatures. Raising skiff.version also switches on the features that it brings, unless the request names them. */
+/* UpdateFeatures. */
 void feature_update(struct control *control, int16_t version, const struct update_features_request *request,
                     struct update_features_response *response);
-/* Finalizes the levels of a new cluster, and writes its first users if the level allows that. */
+/* Finalizes the levels of a new cluster, and writes its first users. */
 void feature_bootstrap(struct control *control);
 
 #endif

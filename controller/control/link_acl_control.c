@@ -3,7 +3,6 @@
 #include "common/array.h"
 #include "common/str.h"
 #include "controller/control/acl_control.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
 #include "proto/pb_build.h"
 
@@ -160,10 +159,9 @@ static void apply_wanted_acls(struct acl_sync *sync, const Skiff__LinkChange *ch
 
 struct refusal link_acls_sync(struct control *control, const Skiff__Link *link, const Skiff__LinkChange *change)
 {
-    struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_LINK_ACLS, "The ACLs of links");
     const struct config *file = control->settings->file;
     bool is_held_back = link->is_paused && change->action == LINK_SYNC_ACLS;
-    if (is_refused(refusal) || !link->copies_acls || is_held_back || link_has_ended(link)) return refusal;
+    if (!link->copies_acls || is_held_back || link_has_ended(link)) return NOT_REFUSED;
     if (change->n_acls > 0 && (!file || file->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n == 0))
         return REFUSE(control, SECURITY_DISABLED, "No Authorizer is configured.");
     struct acl_sync *sync = arena_alloc(control->arena, sizeof *sync);
@@ -205,7 +203,7 @@ void link_acls_take_back(struct control *control, const Skiff__LinkChange *chang
 
 void link_acls_adopt(struct control *control, const Skiff__LinkChange *change)
 {
-    if (change->n_acls == 0 || is_refused(feature_check_level(control, SKIFF_LEVEL_LINK_ACLS, "The ACLs of links"))) return;
+    if (change->n_acls == 0) return;
     Skiff__LinkAcls *stored = link_acls_read(control->image, change->name, control->arena), *note = PB_NEW(control->arena, link_acls);
     uint64_t *hashes = arena_calloc(control->arena, change->n_acls, sizeof *hashes);
     size_t count = 0;

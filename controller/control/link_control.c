@@ -7,7 +7,6 @@
 #include "controller/control/link_old_copies.h"
 #include "controller/control/link_topics.h"
 #include "controller/control/note_control.h"
-#include "controller/metadata/features.h"
 #include "proto/pb_build.h"
 
 #define EPOCH_RESERVE (100 * LINK_EPOCH_JUMP) /* below INT32_MAX, for later elections and recoveries */
@@ -224,8 +223,6 @@ static struct refusal check_link(const struct link_edit *edit)
         return REFUSE(control, INVALID_REQUEST, "the options of a link may have %d bytes: use patterns with *", LINK_BYTES_MAX);
     if (strcmp(link->cluster_id, control->image->cluster_id) == 0)
         return REFUSE(control, POLICY_VIOLATION, "the source is this cluster, or has the same id (%s)", link->cluster_id);
-    if (link->n_excluded_groups > 0 && image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY)
-        return REFUSE(control, UNSUPPORTED_VERSION, "excluded groups need skiff.version %d", SKIFF_LEVEL_STANDBY);
     if (!edit->link && count >= LINKS_MAX) return REFUSE(control, POLICY_VIOLATION, "a cluster may have %d links", LINKS_MAX);
     if (edit->change->action == LINK_CREATE && edit->link && strcmp(edit->link->cluster_id, link->cluster_id) != 0)
         return REFUSE(control, DUPLICATE_RESOURCE, "link %s exists already, with another source", link->name);
@@ -264,9 +261,8 @@ static struct refusal put_link(const struct link_edit *edit)
 /* ---- pause, resume, end, delete ---- */
 
 /* A leader may not have made its cut yet, for lack of space. A later cut must take what it has from there on. */
-static int64_t bound_of_copy(const struct control *control, const Skiff__LinkedPartition *stored)
+static int64_t bound_of_copy(const Skiff__LinkedPartition *stored)
 {
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) return 0;
     return stored->state == LINK_CUTTING ? saturating_add_i64(stored->offset, 1) : 0;
 }
 
@@ -277,8 +273,7 @@ static void steer_topic(const struct link_edit *edit, const struct image_topic *
     linked->has_ended = action == LINK_END;
     linked->has_freed_name = linked->has_ended && edit->change->frees_names;
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        if (action == LINK_END)
-            enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(edit->control, linked->partitions[i]));
+        if (action == LINK_END) enter_link_state(edit->control, topic, linked, i, LINK_ENDING, bound_of_copy(linked->partitions[i]));
         if (action == LINK_RESUME && linked->partitions[i]->state == LINK_STUCK)
             enter_link_state(edit->control, topic, linked, i, LINK_COPYING, 0);
     }
@@ -396,7 +391,7 @@ static void take_partition_report(struct link_edit *edit, const struct image_top
     } else if (from == LINK_COPYING && to->was_empty) {
         stored->was_empty = true;
         stored->empty_at = to->offset;
-    } else if (from == LINK_COPYING && image_feature_level(edit->control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_STANDBY) {
+    } else if (from == LINK_COPYING) {
         store_reported_losses(edit->control->arena, stored, to);
     } else if (from == LINK_CUTTING && to->state == LINK_COPYING) {
         enter_link_state(edit->control, topic, linked, report->index, LINK_COPYING, 0);
@@ -491,9 +486,6 @@ struct refusal link_change(struct control *control, struct slice bytes, struct s
 {
     const Skiff__LinkChange *change = pb_unpack_in(control->arena, &skiff__link_change__descriptor, bytes);
     if (!change || !is_change_well_formed(control, change)) return REFUSE(control, INVALID_REQUEST, "the change of a link is malformed");
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LINKS)
-        return REFUSE(control, UNSUPPORTED_VERSION, "links need skiff.version %d: raise it with `skiff features upgrade`",
-                      SKIFF_LEVEL_LINKS);
     if (!link_is_valid_name(change->name)) return REFUSE(control, INVALID_REQUEST, LINK_NAME_RULE);
     struct link_edit edit = {control, change, link_find(control->image, change->name, control->arena), -1};
     struct refusal unknown = REFUSE(control, RESOURCE_NOT_FOUND, "there is no link %s", change->name);

@@ -2,7 +2,6 @@
 
 #include "common/array.h"
 #include "controller/control/note_control.h"
-#include "controller/metadata/features.h"
 #include "proto/pb_build.h"
 
 static void put_offsets_note(struct control *control, const char *prefix, const char *link, const ProtobufCMessage *message)
@@ -42,8 +41,6 @@ static bool is_moment_well_formed(const Skiff__LinkMoment *moment)
 struct refusal link_offsets_note(struct control *control, const Skiff__LinkChange *change)
 {
     const Skiff__LinkMoment *moment = change->moment;
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY)
-        return REFUSE(control, UNSUPPORTED_VERSION, "that needs skiff.version %d", SKIFF_LEVEL_STANDBY);
     if (!change->ahead || (moment && !is_moment_well_formed(moment)))
         return REFUSE(control, INVALID_REQUEST, "the note about a link's offsets is malformed");
     if (moment) put_offsets_note(control, moment->is_exact ? NOTE_LINK_EXACT : NOTE_LINK_LATER, change->name, &moment->base);
@@ -75,7 +72,7 @@ void link_offsets_on_cut(struct control *control, const Skiff__LinkChange *chang
         if (is_cut) PB_ADD(control->arena, cut, topics, change->topics[t]->name);
         has_other_history |= is_cut && follows_another_topic(control, change->topics[t]);
     }
-    if (cut->n_topics == 0 || image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) return;
+    if (cut->n_topics == 0) return;
     cut->generation = ahead->generation + 1;
     link_ahead_add(cut, ahead->topics, ahead->n_topics, control->arena);
     put_offsets_note(control, NOTE_LINK_AHEAD, change->name, &cut->base);
@@ -87,7 +84,7 @@ void link_offsets_on_cut(struct control *control, const Skiff__LinkChange *chang
 void link_offsets_on_failover(struct control *control, const char *link, char **topics, size_t count)
 {
     static const char *const notes[] = {NOTE_LINK_EXACT, NOTE_LINK_LATER};
-    if (count == 0 || image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) return;
+    if (count == 0) return;
     Skiff__LinkAhead ahead = *link_ahead_read(control->image, link, control->arena);
     ahead.ended_topics = topics;
     ahead.n_ended_topics = count;

@@ -1,13 +1,12 @@
 #include "controller/control/link_old_copies.h"
 
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/links.h"
 #include "controller/metadata/notes.h"
 
 void link_old_copies_on_cut(struct control *control, const struct image_topic *topic)
 {
-    if (image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_STANDBY && !image_configs_get(&topic->configs, NOTE_WAS_CUT))
+    if (!image_configs_get(&topic->configs, NOTE_WAS_CUT))
         records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, topic->name, NOTE_WAS_CUT, NOTE_SET);
 }
 

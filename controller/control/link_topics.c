@@ -4,7 +4,6 @@
 #include "controller/control/config_control.h"
 #include "controller/control/topic_control.h"
 #include "controller/metadata/config_resource.h"
-#include "controller/metadata/features.h"
 #include "proto/codec_build.h"
 #include "proto/pb_build.h"
 
@@ -159,7 +158,6 @@ static Skiff__LinkTopicChange *with_link_settings(const struct topic_sync *sync,
         theirs->value = pb_lend(replaced ? replaced : known->default_text);
         PB_ADD(arena, change, source_settings, theirs);
     }
-    if (image_feature_level(sync->control->image, FEATURE_SKIFF) < SKIFF_LEVEL_STANDBY) change->n_source_settings = 0;
     return change;
 }
 

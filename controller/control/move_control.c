@@ -238,7 +238,6 @@ static struct slice find_balancer_hindrance(const struct step *step)
 {
     const struct control *control = step->control;
     const struct image_broker *broker = NULL;
-    if (step->input->has_old_brokers) return SLICE_LITERAL("the balancer waits until all brokers are upgraded");
     if (map_count(&control->image->reassignments) > step->moves) return SLICE_LITERAL("the balancer waits for other reassignments to end");
     for (uint32_t at = 0; (broker = image_next_broker(control->image, &at));)
         if (!image_broker_is_active(broker) && !cordon_is_drained(control->image, broker->id))

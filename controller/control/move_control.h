@@ -12,7 +12,6 @@
 
 struct move_input {
     int64_t calm_ms;             /* since a broker last joined, left, stopped or started */
-    bool has_old_brokers;        /* some run a release that does not know the throttle of moves */
     const struct survey *survey; /* NULL: the brokers have not been asked */
 };
 struct move_outcome {

@@ -4,7 +4,6 @@
 #include "common/checked.h"
 #include "common/config/config.h"
 #include "common/mutant.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/demotion.h"
@@ -174,11 +173,6 @@ static void become_whole_isr(struct partition_edit *edit, int32_t leader, bool i
     if (effective_edit_minimum(edit) <= 1) edit->after.elr_count = 0;
 }
 
-static bool has_log_reports(const struct partition_edit *edit)
-{
-    return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
-}
-
 /* NULL unless the replica has reported its log, and may lead. */
 static const struct log_report *candidate_log(const struct partition_edit *edit, int32_t broker_id)
 {
@@ -214,15 +208,10 @@ static int32_t longest_after_crashes(const struct partition_edit *edit)
     return has_waited && !lacks_last_leader && longest->last_epoch >= 0 ? longest->broker_id : NO_LEADER;
 }
 
-static bool records_losses(const struct partition_edit *edit)
-{
-    return image_feature_level(edit->image, FEATURE_SKIFF) >= SKIFF_LEVEL_FLUSH_POLICY;
-}
-
 int32_t partition_edit_awaited_replica(const struct partition_edit *edit)
 {
     struct node_ids replicas = state_replicas(&edit->after);
-    if (edit->before->leader != NO_LEADER || !records_losses(edit)) return NO_BROKER;
+    if (edit->before->leader != NO_LEADER) return NO_BROKER;
     for (uint32_t i = 0; i < replicas.count; i++)
         if (may_lead(edit, replicas.ids[i]) && !candidate_log(edit, replicas.ids[i])) return replicas.ids[i];
     return NO_BROKER;
@@ -231,7 +220,7 @@ int32_t partition_edit_awaited_replica(const struct partition_edit *edit)
 /* E4, E12. */
 static int32_t unclean_candidate(const struct partition_edit *edit)
 {
-    bool needs_report = records_losses(edit) && !edit->needs_no_report && !MUTANT("unclean_election_records_no_loss");
+    bool needs_report = !edit->needs_no_report && !MUTANT("unclean_election_records_no_loss");
     if (edit->is_unclean_allowed) {
         uint32_t count = 0;
         const struct log_report *longest = longest_log(edit, state_replicas(&edit->after), &count);
@@ -239,17 +228,11 @@ static int32_t unclean_candidate(const struct partition_edit *edit)
         return needs_report ? NO_LEADER : first_of(edit, state_replicas(&edit->after));
     }
     if (edit->after.isr_count || edit->after.elr_count || edit->after.flush_rule != FLUSH_BY_NODE) return NO_LEADER;
-    if (has_log_reports(edit) && edit->after.replica_count > 1) return longest_after_crashes(edit);
+    if (edit->after.replica_count > 1) return longest_after_crashes(edit);
     int32_t last = edit->before->last_known_leader;
     const struct image_broker *broker = image_broker_get(edit->image, last);
     if (needs_report && !candidate_log(edit, last)) return NO_LEADER;
     return broker && !broker->is_flushing && may_lead(edit, last) ? last : NO_LEADER;
-}
-
-static bool elects_by_logs(const struct partition_edit *edit)
-{
-    uint32_t level = salvage_awaits_first_leader(edit->image, edit->before) ? SKIFF_LEVEL_SAFE_DELETION : SKIFF_LEVEL_LONGEST_LOG;
-    return edit->after.replica_count > 1 && !MUTANT("first_of_elr_leads") && image_feature_level(edit->image, FEATURE_SKIFF) >= level;
 }
 
 /* E11, and E10 after a rollback. Any member of the ELR may have the most, whether it has crashed or not. The other replicas get the time
@@ -320,7 +303,7 @@ static void elect(struct partition_edit *edit)
     if (after->leader != NO_LEADER) return;
     int32_t eligible = first_of(edit, state_elr(after));
     if (eligible != NO_LEADER) {
-        if (elects_by_logs(edit) || after->has_crashed_elr) eligible = longest_of_elr(edit);
+        if ((after->replica_count > 1 && !MUTANT("first_of_elr_leads")) || after->has_crashed_elr) eligible = longest_of_elr(edit);
         edit->is_from_elr = eligible != NO_LEADER;
         if (edit->is_from_elr) become_whole_isr(edit, eligible, after->has_crashed_elr);
         return;
@@ -583,9 +566,9 @@ bool partition_edit_finish(struct partition_edit *edit)
     if (!is_changed(edit)) return false;
     after->leader_epoch = next_leader_epoch(edit);
     after->partition_epoch = before->partition_epoch + 1;
-    if (edit->is_unclean && has_log_reports(edit)) after->unclean_epoch = after->leader_epoch;
+    if (edit->is_unclean) after->unclean_epoch = after->leader_epoch;
     bool is_from_elr = edit->is_from_elr || node_ids_contain(image_elr(before), after->leader);
-    if (is_from_elr && has_log_reports(edit)) after->elr_epoch = after->leader_epoch;
+    if (is_from_elr) after->elr_epoch = after->leader_epoch;
     ASSERT_IMPLIES(after->leader != NO_LEADER, node_ids_contain(state_isr(after), after->leader));
     ASSERT_IMPLIES((int32_t)after->isr_count >= effective_edit_minimum(edit), after->elr_count == 0);
     return true;
@@ -603,7 +586,7 @@ static void record_loss(const struct partition_edit *edit, struct records *recor
 {
     const struct partition_state *after = &edit->after;
     const struct log_report *log = log_report_of(edit->logs, edit->image, after->leader);
-    if (!records_losses(edit) || MUTANT("loss_is_not_recorded") || (!log && MUTANT("unclean_election_records_no_loss"))) return;
+    if (MUTANT("loss_is_not_recorded") || (!log && MUTANT("unclean_election_records_no_loss"))) return;
     ASSERT(log);
     const struct log_losses *earlier = image_losses_get(edit->topic, edit->partition);
     const struct image_tier *tier = image_tier_get(edit->image, edit->topic->id, edit->partition);

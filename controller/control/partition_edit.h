@@ -2,7 +2,7 @@
  *
  *   partition_edit_begin()  ->  which replicas leave or come, and what is wanted  ->  partition_edit_finish()
  *
- * These rules keep P-ISR, P-PE and Q-LEADER (docs/internals/invariants.md). The ELR is that of KIP-966.
+ * These rules keep P-ISR, P-PE and Q-LEADER (tests/INVARIANTS.md). The ELR is that of KIP-966.
  *
  *  E1  While the ISR has at least min.insync.replicas members (or all replicas) the ELR is empty. With fewer members the high watermark
  *      stands still. So a replica that leaves the ISR then holds every committed record, and joins the ELR.
@@ -16,8 +16,7 @@
  *  E4  If there is none either, and unclean election is allowed, an active replica leads: of those that have reported their logs
  *      (log_reports.h), the one with the longest log of the newest epoch. It becomes the whole ISR, and the partition is marked as
  *      recovering. With log.flush.policy=os that is always allowed when ISR and ELR are empty, because every crash takes a replica out of
- *      them. This election waits for the report of the last leader, and for the others up to unclean.recovery.timeout.ms. Below
- *      SKIFF_LEVEL_SAFE_DELETION nothing is reported, and the last leader leads.
+ *      them. This election waits for the report of the last leader, and for the others up to unclean.recovery.timeout.ms.
  *
  *  E5  The leader epoch grows by one when the leader changes, also to none, and when a replica is removed. The broker of a removed replica
  *      may fetch until it learns of that and deletes the log. Should the replica come back, these fetches must not count, and their leader
@@ -42,8 +41,7 @@
  *  E10 A member of the ELR that has crashed may run on an old copy of its disk, which only a longer log shows. So an election from the ELR
  *      takes the reported log with the highest last epoch, and then the highest end. It waits for the running members of the ELR,
  *      and if all candidates have crashed for each replica, but only for five seconds from the first candidate's report. A replica outside
- *      the ELR wins if it is longer, and its epochs show that it contains the best log. A higher last epoch alone would not. From
- *      SKIFF_LEVEL_LONGEST_LOG on.
+ *      the ELR wins if it is longer, and its epochs show that it contains the best log. A higher last epoch alone would not.
  *
  *  E11 Under FLUSH_OS and FLUSH_PENDING (proto/partition_ids.h), a replica that has crashed still has every record that was promised a
  *      flush, but perhaps not the others. So it stays in the ELR, which is marked. The election of E10 then waits for all members of the
@@ -52,7 +50,7 @@
  *
  *  E12 Each unclean election records the end of the new leader's log (controller/metadata/image_losses.h), so that groups skip none of the
  *      records that follow. It therefore needs a report. One that an operator asks for needs those of all replicas that may lead. Only
- *      an undelete has none, and its command lowers the offsets. From SKIFF_LEVEL_FLUSH_POLICY on. */
+ *      an undelete has none, and its command lowers the offsets. */
 #ifndef SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 #define SKIFF_CONTROLLER_CONTROL_PARTITION_EDIT_H
 

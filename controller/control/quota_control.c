@@ -3,7 +3,6 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/ip_text.h"
-#include "controller/control/feature_control.h"
 #include "controller/metadata/quota.h"
 
 #include <math.h>
@@ -102,8 +101,7 @@ static struct refusal set_all(struct control *control, const struct quota_entity
 static struct refusal alter_entry(struct control *control, const struct alter_client_quotas_request_entries *entry)
 {
     struct quota_entity entity = {0};
-    struct refusal refusal = feature_check_level(control, 2, "Client quotas");
-    if (!is_refused(refusal)) refusal = read_entity(control, entry->entity, entry->entity_count, &entity);
+    struct refusal refusal = read_entity(control, entry->entity, entry->entity_count, &entity);
     if (!is_refused(refusal)) refusal = read_address(control, entry, &entity);
     return is_refused(refusal) ? refusal : set_all(control, &entity, entry->ops, entry->ops_count);
 }

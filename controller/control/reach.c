@@ -218,12 +218,6 @@ bool reach_has_cut_off(const struct reach *reach)
     return false;
 }
 
-bool reach_knows(const struct reach *reach, int32_t node_id)
-{
-    const struct reach_node *node = find_reach_node(reach, node_id);
-    return node && (node->is_watching || is_set_aside(node));
-}
-
 bool reach_is_watching(const struct reach *reach, int32_t node_id, int64_t now_us)
 {
     const struct reach_node *node = find_reach_node(reach, node_id);

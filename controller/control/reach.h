@@ -88,8 +88,6 @@ void reach_expect(struct reach *reach, int32_t node_id);
 bool reach_is_silent(const struct reach *reach, int32_t node_id);
 bool reach_is_cut_off(const struct reach *reach, int32_t node_id);
 bool reach_has_cut_off(const struct reach *reach);
-/* Whether the node has kept a watch since this controller became active, or is cut off. Otherwise its version may have no watches. */
-bool reach_knows(const struct reach *reach, int32_t node_id);
 /* Whether the node's watch was here within the last second. */
 bool reach_is_watching(const struct reach *reach, int32_t node_id, int64_t now_us);
 /* When the node last sent a request; INT64_MIN: not to this controller. */

@@ -5,7 +5,6 @@
 #include "common/map.h"
 #include "common/mutant.h"
 #include "controller/control/assignment.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/metadata/cordon.h"
@@ -85,11 +84,8 @@ static bool is_first(struct control *control, struct map *seen, struct slice top
 void reassign_partitions(struct control *control, const struct alter_partition_reassignments_request *request,
                          struct alter_partition_reassignments_response *response)
 {
-    struct refusal too_old = feature_check_level(control, 2, "Reassignments");
     response->allow_replication_factor_change = request->allow_replication_factor_change;
-    response->error_code = too_old.error;
-    response->error_message = too_old.message;
-    if (is_refused(too_old)) return;
+    response->error_message = SLICE_NULL;
     LOCAL_MAP(seen, image_seed(control->image));
     response->responses_count = request->topics_count;
     response->responses = arena_calloc(control->arena, (size_t)request->topics_count, sizeof *response->responses);
@@ -203,11 +199,9 @@ uint32_t reassign_grow_internal_topics(struct control *control, uint32_t factor,
     static const char *const NAMES[] = {"__consumer_offsets", "__transaction_state", "__share_group_state", SCHEMAS_TOPIC};
     uint32_t done = 0;
     ASSERT(factor <= REPLICAS_MAX);
-    if (image_feature_level(control->image, "skiff.version") < 2) return 0;
-    bool has_registry = image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_QUEUES;
     for (size_t n = 0; n < ARRAY_COUNT(NAMES); n++) {
         const struct image_topic *topic = image_topic_by_name(control->image, slice_str(NAMES[n]));
-        if (!topic || (!has_registry && strcmp(topic->name, SCHEMAS_TOPIC) == 0)) continue;
+        if (!topic) continue;
         struct hosts hosts = active_hosts(control, topic);
         uint32_t wanted = internal_topic_factor(control, topic, factor);
         for (int32_t i = 0; i < topic->partition_count && done < count_max; i++) done += grow_partition(control, topic, i, &hosts, wanted);

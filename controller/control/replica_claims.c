@@ -114,7 +114,7 @@ static bool is_needed_and_outdated(const struct claim_hearing *hearing, const st
 struct refusal replica_claims_check(struct control *control, const struct image_broker *before, const Skiff__RegisterBrokerRequest *request)
 {
     struct refusal refusal = {0};
-    if (!before || !request->has_offline_directory || !offline_notes_are_kept(control->image)) return refusal;
+    if (!before || !request->has_offline_directory) return refusal;
     struct claim_hearing hearing = {.control = control, .before = before, .request = request};
     const struct image_topic *topic;
     open_claim_hearing(&hearing);

@@ -6,7 +6,6 @@
 #include "controller/control/reach.h"
 #include "controller/control/told_replicas.h"
 #include "controller/metadata/demotion.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/offline_notes.h"
 #include "proto/pb.h"
@@ -58,10 +57,10 @@ static bool replica_set_has(const struct map *set, const struct image_topic *top
     return map_get(set, slice_make(key, sizeof key)) != NULL;
 }
 
-/* Applies `how_lost` to the broker's replicas in `lost`, and `how` to all others. What it leads comes first: with many partitions the
+/* The broker's replicas in `lost` leave the ISR, and `how` applies to all others. What it leads comes first: with many partitions the
  * records fill several batches, and those have no leader meanwhile. */
-static void leave_replication_all(struct control *control, int32_t broker_id, enum broker_leaves how, enum broker_leaves how_lost,
-                                  Skiff__PartitionList *const *lost, size_t lost_count)
+static void leave_replication_all(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
+                                  size_t lost_count)
 {
     LOCAL_MAP(set, 0);
     for (size_t l = 0; l < lost_count; l++)
@@ -72,17 +71,16 @@ static void leave_replication_all(struct control *control, int32_t broker_id, en
         for (uint32_t at = 0; (topic = image_next_topic_or_deleted(control->image, &at));) {
             for (int32_t i = 0; i < topic->partition_count; i++) {
                 if ((topic->partitions[i].leader == broker_id) != (pass == 0) || !holds(&topic->partitions[i], broker_id)) continue;
-                enum broker_leaves here = replica_set_has(&set, topic, i) ? how_lost : how;
+                enum broker_leaves here = replica_set_has(&set, topic, i) ? BROKER_LEAVES_ISR : how;
                 if (here != BROKER_LEAVES_NOTHING) leave_partitions(control, topic, i, broker_id, here);
             }
         }
     }
 }
 
-void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
-                               size_t lost_count)
+void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how)
 {
-    leave_replication_all(control, broker_id, how, BROKER_LEAVES_ISR_AND_ELR, lost, lost_count);
+    leave_replication_all(control, broker_id, how, NULL, 0);
 }
 
 uint32_t replication_leader_leaves(struct control *control, int32_t broker_id, uint32_t count_max)
@@ -101,7 +99,7 @@ uint32_t replication_leader_leaves(struct control *control, int32_t broker_id, u
 
 void replication_directory_fails(struct control *control, int32_t broker_id, Skiff__PartitionList *const *lists, size_t list_count)
 {
-    leave_replication_all(control, broker_id, BROKER_LEAVES_NOTHING, BROKER_LEAVES_ISR, lists, list_count);
+    leave_replication_all(control, broker_id, BROKER_LEAVES_NOTHING, lists, list_count);
 }
 
 void replication_broker_arrives(struct control *control, int32_t broker_id)
@@ -365,10 +363,7 @@ static enum kafka_error check_isr(const struct control *control, const struct im
     }
     if (!node_ids_contain((struct node_ids){isr, (uint32_t)item->n_isr}, partition->leader)) return KAFKA_INVALID_REQUEST;
     if (item->recovering && (item->n_isr > 1 || !partition->recovering)) return KAFKA_INVALID_REQUEST;
-    if (item->flush_rule > (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_FLUSH_POLICY ? FLUSH_BY_NODE : FLUSH_FSYNC))
-        return KAFKA_INVALID_REQUEST;
-    if (item->wants_leader_acks && image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_LEADER_ACKS)
-        return KAFKA_INVALID_REQUEST;
+    if (item->flush_rule > FLUSH_FSYNC) return KAFKA_INVALID_REQUEST;
     for (uint32_t i = 0; i < item->n_isr; i++) {
         const char *why = why_ineligible(control, topic, item->partition, item->isr[i]);
         if (!why) continue;

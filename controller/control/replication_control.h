@@ -17,10 +17,9 @@ enum broker_leaves {
     BROKER_LEAVES_ISR,         /* fenced, or shutting down: it may be in the ELR afterwards */
     BROKER_LEAVES_ISR_AND_ELR, /* what it held may be lost */
 };
-/* Takes the broker out of the ISRs of all partitions, and moves its leaderships. The replicas in `lost` are damaged (unknown ones are
- * skipped): they leave ISR and ELR in any case. The records must be committed before the broker's own record, or with it. */
-void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how, Skiff__PartitionList *const *lost,
-                               size_t lost_count);
+/* Takes the broker out of the ISRs of all partitions, and moves its leaderships. The records must be committed before the broker's own
+ * record, or with it. */
+void replication_broker_leaves(struct control *control, int32_t broker_id, enum broker_leaves how);
 /* The urgent part of a fence, which must follow: the broker leaves up to `count_max` partitions that it leads. Returns how many. */
 uint32_t replication_leader_leaves(struct control *control, int32_t broker_id, uint32_t count_max);
 /* The log directory of these replicas is offline (unknown ones are skipped). control->offline must have them already. */

@@ -3,7 +3,6 @@
 #include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
-#include "controller/control/feature_control.h"
 #include "proto/auth/scram.h"
 #include "proto/pb.h"
 
@@ -123,8 +122,7 @@ void scram_alter(struct control *control, const struct alter_user_scram_credenti
                  struct alter_user_scram_credentials_response *response)
 {
     size_t count = (size_t)request->deletions_count + (size_t)request->upsertions_count;
-    struct user_changes changes = {control, .response = response,
-                                   .of_all = feature_check_level(control, SKIFF_LEVEL_SECURITY, "SCRAM users")};
+    struct user_changes changes = {control, .response = response};
     if (!crypto_load()) changes.of_all = REFUSE(control, UNKNOWN_SERVER_ERROR, "On the active controller " CRYPTO_MISSING);
     if (count > METADATA_RECORDS_PER_OPERATION_MAX)
         changes.of_all = REFUSE(control, INVALID_REQUEST, "Alter at most %d credentials at a time.", METADATA_RECORDS_PER_OPERATION_MAX);

@@ -3,7 +3,6 @@
 
 #include "common/checked.h"
 #include "common/mutant.h"
-#include "controller/control/feature_control.h"
 #include "proto/pb.h"
 
 /* ---- records ---- */
@@ -34,13 +33,11 @@ static void alter_one_tier(struct control *control, int32_t broker_id, const Ski
     if (is_next || next.start > now->start) records_add_tier(control->records, next);
 }
 
-static bool has_owner_level(const struct image *image) { return image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION; }
-
 static void store_owner_alter(struct control *control, const Skiff__StoreOwnerRecord *proposal)
 {
     const struct image_store_owner *now = &control->image->store_owner;
     struct image_store_owner wanted;
-    if (!has_owner_level(control->image) || !store_owner_from_record(proposal, &wanted)) return;
+    if (!store_owner_from_record(proposal, &wanted)) return;
     bool keeps_id = now->owner_id == 0 || wanted.owner_id == now->owner_id;
     if (wanted.sequence == now->sequence + 1 && wanted.generation >= now->generation && keeps_id)
         records_add_store_owner(control->records, &wanted);
@@ -48,7 +45,6 @@ static void store_owner_alter(struct control *control, const Skiff__StoreOwnerRe
 
 void tier_alter(struct control *control, const Skiff__AlterTierRequest *request)
 {
-    if (image_feature_level(control->image, FEATURE_SKIFF) < SKIFF_LEVEL_TIERS) return;
     if (request->store_owner) store_owner_alter(control, request->store_owner);
     for (size_t i = 0; i < request->n_changes; i++) alter_one_tier(control, request->broker_id, request->changes[i]);
     for (size_t i = 0; i < request->n_cleared_topics; i++) {

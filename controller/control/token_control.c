@@ -2,7 +2,6 @@
 
 #include "common/base64.h"
 #include "common/checked.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/scram_control.h"
 #include "proto/auth/scram.h"
 #include "proto/pb.h"
@@ -102,7 +101,6 @@ void token_create(struct control *control, int64_t wall_ms, const struct create_
     token_split_principal(token.requester, &response->token_requester_principal_type, &response->token_requester_principal_name);
     enum kafka_error error = token_check_request(control->settings->file, control->access);
     if (!error) error = name_token_parties(control, request, &token);
-    if (!error) error = feature_check_level(control, SKIFF_LEVEL_SECURITY, "Delegation tokens").error;
     if (!error && !make_room_for_token(control, wall_ms)) error = KAFKA_POLICY_VIOLATION;
     response->error_code = error;
     if (error) return;

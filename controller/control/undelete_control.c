@@ -3,7 +3,6 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 #include "controller/control/deletion_control.h"
-#include "controller/control/feature_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_control.h"
 #include "controller/metadata/deleted_records.h"
@@ -156,10 +155,9 @@ static struct refusal check_undelete(struct control *control, const struct image
 }
 
 /* Q-LONGEST. A member of the ELR may have crashed and come back with old logs. Brokers report them only when the topic is back. */
-static bool must_compare_logs(const struct control *control, const struct image_partition *partition)
+static bool must_compare_logs(const struct image_partition *partition)
 {
-    return partition->elr_count > 1 && image_feature_level(control->image, FEATURE_SKIFF) >= SKIFF_LEVEL_LONGEST_LOG &&
-           !MUTANT("undelete_takes_first_of_elr");
+    return partition->elr_count > 1 && !MUTANT("undelete_takes_first_of_elr");
 }
 
 static void undelete_kept_topic(struct control *control, const struct image_deleted_topic *deleted)
@@ -167,7 +165,7 @@ static void undelete_kept_topic(struct control *control, const struct image_dele
     records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE, deleted->topic->id, NULL);
     for (int32_t i = 0; i < deleted->topic->partition_count; i++) {
         struct partition_edit edit;
-        if (must_compare_logs(control, &deleted->topic->partitions[i]) || !find_undeleted_leader(&edit, control, deleted, i)) continue;
+        if (must_compare_logs(&deleted->topic->partitions[i]) || !find_undeleted_leader(&edit, control, deleted, i)) continue;
         records_add_partition_change(control->records, deleted->topic->id, i, &edit.after);
         records_cut(control->records);
     }
@@ -214,7 +212,7 @@ static struct refusal preview_deletion(struct control *control, struct uuid id)
 struct slice undelete_answer(struct control *control, const struct delete_topics_request *request, struct delete_topics_response *response)
 {
     struct slice change = SLICE_NULL;
-    struct refusal refusal = feature_check_level(control, SKIFF_LEVEL_SAFE_DELETION, "Deleted topics that are kept");
+    struct refusal refusal = NOT_REFUSED;
     if (request->skiff_action < DELETED_LIST || request->skiff_action > DELETED_PREVIEW || request->topics_count > 0)
         refusal = REFUSE(control, INVALID_REQUEST, "Action %d on deleted topics is unknown, or comes with topics to delete.",
                          request->skiff_action);

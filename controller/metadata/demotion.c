@@ -1,6 +1,5 @@
 #include "controller/metadata/demotion.h"
 
-#include "controller/metadata/features.h"
 #include "controller/metadata/notes.h"
 
 #include <stdio.h>
@@ -32,7 +31,7 @@ int64_t demotion_configured_ms(const struct config *config)
 
 int64_t demotion_timeout_us(const struct image *image, int64_t configured_ms)
 {
-    if (configured_ms == 0 || image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_DEMOTION) return 0;
+    if (configured_ms == 0) return 0;
     return configured_ms * 1000 + image->partition_count * TIMEOUT_PER_PARTITION_US;
 }
 

@@ -35,7 +35,7 @@ struct image_partition {
     int32_t leader_epoch;
     int32_t partition_epoch;   /* +1 with every change */
     int32_t last_known_leader; /* while there is no leader: the one before; otherwise NO_BROKER */
-    int32_t unclean_epoch;     /* leader epoch of the last unclean election from SKIFF_LEVEL_SAFE_DELETION on; 0: none */
+    int32_t unclean_epoch;     /* leader epoch of the last unclean election; 0: none */
     int32_t elr_epoch;         /* the same for the last election from the ELR */
     uint32_t touched;          /* serial of the last delta (delta.h) with a row for this partition */
     uint8_t replica_count, isr_count, elr_count;
@@ -265,7 +265,7 @@ int32_t image_min_isr(const struct image *image, const struct image_topic *topic
 int32_t image_min_isr_configured(const struct image *image, const struct image_topic *topic);
 /* Hash of the whole replicated state: equal images have equal hashes. O(size). */
 uint64_t image_hash(const struct image *image);
-/* Asserts the invariant P-ISR (docs/internals/invariants.md) and that the whole image is consistent. O(size). */
+/* Asserts the invariant P-ISR (tests/INVARIANTS.md) and that the whole image is consistent. O(size). */
 void image_check(const struct image *image);
 
 #endif

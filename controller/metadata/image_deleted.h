@@ -1,4 +1,4 @@
-/* Deleted topics that are kept, so that they can be brought back (docs/use/topics.md). From SKIFF_LEVEL_SAFE_DELETION on.
+/* Deleted topics that are kept, so that they can be brought back (docs/use/topics.md).
  *
  * Such a topic is not among the image's topics, so no client sees it. It is like a topic whose brokers have all stopped:
  *

@@ -1,5 +1,5 @@
 /* Where unclean elections may have shortened the logs of a topic. Coordinators read this to take back groups that had come further.
- * Written from SKIFF_LEVEL_FLUSH_POLICY on. One owner thread: the image's. */
+ * One owner thread: the image's. */
 #ifndef SKIFF_CONTROLLER_METADATA_IMAGE_LOSSES_H
 #define SKIFF_CONTROLLER_METADATA_IMAGE_LOSSES_H
 

@@ -38,7 +38,7 @@ enum link_fault {
     LINK_NO_FAULT,
     LINK_DIVERGED,
     LINK_OVERTAKEN,
-    LINK_MISSED_TOMBSTONES,
+    LINK_MISSED_TOMBSTONES, /* only stored before the cluster had skiff.version 9 */
     LINK_OLD_FORMAT,
     /* The source's metadata shows the next three. So they are not stored, and end by themselves. */
     LINK_TOPIC_GONE,

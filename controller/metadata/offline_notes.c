@@ -3,7 +3,6 @@
 #include "controller/metadata/offline_notes.h"
 
 #include "common/str.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/notes.h"
 
@@ -12,8 +11,6 @@
 #define NOTE_PARTITIONS   128
 #define NOTE_FIELD_MAX    24
 #define OFFLINE_NAME_SIZE 64
-
-bool offline_notes_are_kept(const struct image *image) { return image_feature_level(image, "skiff.version") >= SKIFF_LEVEL_STORAGE; }
 
 static const char *offline_note_name(int32_t partition, int32_t broker_id, char name[static OFFLINE_NAME_SIZE])
 {
@@ -73,7 +70,6 @@ static void edit_offline_group(struct records *records, const struct image_topic
 void offline_notes_edit(const struct image *image, struct records *records, int32_t broker_id, offline_edit_fn *edit, void *context)
 {
     const struct image_topic *topic;
-    if (!offline_notes_are_kept(image)) return;
     for (uint32_t at = 0; (topic = image_next_topic_or_deleted(image, &at));)
         for (int32_t first = 0; first < topic->partition_count; first += NOTE_PARTITIONS)
             edit_offline_group(records, topic, first, broker_id, edit, context);

@@ -1,5 +1,5 @@
 /* Replicas whose log directory is offline (KIP-858), as notes of their topics. All brokers show them to clients, no controller elects them,
- * and their own broker makes no new log for them. Written from SKIFF_LEVEL_STORAGE on. No state. */
+ * and their own broker makes no new log for them. No state. */
 #ifndef SKIFF_CONTROLLER_METADATA_OFFLINE_NOTES_H
 #define SKIFF_CONTROLLER_METADATA_OFFLINE_NOTES_H
 
@@ -14,7 +14,6 @@ struct offline_note {
     int64_t served_epoch; /* the last broker epoch in which the replica can have taken records */
 };
 
-bool offline_notes_are_kept(const struct image *image);
 struct offline_note offline_note_get(const struct image_topic *topic, int32_t partition, int32_t broker_id);
 static inline bool offline_note_is_away(const struct image_topic *topic, int32_t partition, int32_t broker_id)
 {

@@ -213,7 +213,7 @@ void records_add_config(struct records *records, Skiff__ConfigResource resource,
     body.value = pb_lend(value ? value : "");
     body.removed = !value;
     RECORDS_ADD(records, CONFIG, config, &body);
-    if (records->omits_repeated_group && resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP) records->last_group = resource_name;
+    if (resource == SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP) records->last_group = resource_name;
 }
 
 void records_add_acl(struct records *records, const struct acl *acl, bool is_removed)

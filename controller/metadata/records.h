@@ -23,8 +23,7 @@ struct records {
     uint32_t cut_count;
     uint32_t batch_records_max; /* a batch with more is split at its last cut; 0: METADATA_RECORDS_PER_OPERATION_MAX */
     bool announce;
-    bool omits_repeated_group; /* config records in a row name their group once; needs SKIFF_LEVEL_SAFE_DELETION */
-    const char *last_group;    /* of the last record, if there was no cut since; only compared */
+    const char *last_group; /* of the last record, if there was no cut since: records in a row name their group once. Only compared. */
 };
 
 /* What can change in a partition, outside an image (struct PartitionState in metadata.proto). */

@@ -2,7 +2,6 @@
 
 #include "common/limits.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/notes.h"
@@ -61,7 +60,6 @@ static void salvage_partition(struct image_partition *partition, int32_t jump, s
 
 void salvage_store_owner(struct image *image)
 {
-    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
     image->store_owner.sequence++;
     image->store_owner.is_recovered = true;
 }
@@ -81,16 +79,7 @@ void image_salvage(struct image *image, int32_t generations, struct node_ids los
     image->next_producer_id += generations * PRODUCER_ID_JUMP;
     salvage_store_owner(image);
     (void)image_set_broker_config(image, NO_BROKER, NOTE_ROLLBACK, NULL);
-    if (image_feature_level(image, "skiff.version") < SKIFF_LEVEL_VOTER_CHANGES)
-        image_set_feature(image, "skiff.version", SKIFF_LEVEL_VOTER_CHANGES);
     image_check(image);
-}
-
-/* Below that level brokers do not report their logs, and the first eligible one to start leads. */
-static bool may_be_eligible(const struct image *image, const struct image_partition *partition, int32_t id, struct node_ids lost)
-{
-    bool are_logs_compared = image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
-    return !node_ids_contain(lost, id) && image_broker_get(image, id) && (are_logs_compared || node_ids_contain(image_elr(partition), id));
 }
 
 static void choose_eligible(const struct image *image, struct image_partition *partition, const struct node_bits *diverged,
@@ -101,7 +90,8 @@ static void choose_eligible(const struct image *image, struct image_partition *p
     struct node_ids replicas = image_replicas(partition);
     for (int takes_any = MUTANT("diverged_replicas_are_eligible"); takes_any <= 1 && count == 0; takes_any++)
         for (const int32_t *id = replicas.ids; id < replicas.ids + replicas.count; id++)
-            if (may_be_eligible(image, partition, *id, lost) && (takes_any || node_bits_has(diverged, *id) == keeps_diverged))
+            if (!node_ids_contain(lost, *id) && image_broker_get(image, *id) &&
+                (takes_any || node_bits_has(diverged, *id) == keeps_diverged))
                 eligible[count++] = *id;
     if (count > 0) image_partition_set_isr(partition, (struct node_ids){eligible, 0}, (struct node_ids){eligible, count});
 }

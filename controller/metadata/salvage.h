@@ -11,9 +11,7 @@
  *  3. Empty nodes will start under the ids of the lost ones. An unclean election must not prefer them to a survivor, which would then cut
  *     off all its records. So survivors come first where none was in sync, and one of them counts as the last leader.
  *
- *  4. Topics no longer allow unclean elections: the broker that starts first would lead, even if one that was in sync is about to start.
- *
- *  5. skiff.version is one whose nodes know generations. */
+ *  4. Topics no longer allow unclean elections: the broker that starts first would lead, even if one that was in sync is about to start. */
 #ifndef SKIFF_CONTROLLER_METADATA_SALVAGE_H
 #define SKIFF_CONTROLLER_METADATA_SALVAGE_H
 

@@ -5,7 +5,6 @@
 #include "common/mem.h"
 #include "common/reader.h"
 #include "controller/metadata/deleted_records.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_edit.h"
 #include "controller/metadata/image_losses.h"
 #include "controller/metadata/records.h"
@@ -154,7 +153,6 @@ void snapshot_write(const struct image *image, struct writer *out)
     MAP_FOR_EACH (&image->brokers, struct image_broker, broker) write_broker(broker, &records);
     if (image->last_broker_epoch > greatest_epoch(image)) records_add_broker_epoch(&records, image->last_broker_epoch);
     write_broker_configs(image, &records);
-    records.omits_repeated_group = image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
     write_named_configs(&image->named[NAMED_GROUP], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_GROUP, &records);
     write_named_configs(&image->named[NAMED_CLIENT_METRICS], SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_CLIENT_METRICS, &records);
     write_deleted_topics(image, &records);

@@ -15,7 +15,6 @@
 #include "proto/codec.h"
 #include "proto/pb.h"
 #include "proto/refusal.h"
-#include "proto/released_forms.h"
 
 #define LOG_REPORT_WAIT_MS 5000 /* brokers repeat their reports every second */
 
@@ -364,8 +363,6 @@ static void decide_update_features(struct operation *operation)
     struct update_features_response response;
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
     const struct update_features_request *request = forwarded->kafka;
-    control.controllers = voters_lowest_level(operation->controller);
-    control.failed_login = node_security_failed_login(operation->controller->security, &operation->arena);
     feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
     operation->change = change_features(&operation->arena, request);
     forward_answer(operation, &response);
@@ -529,8 +526,6 @@ void controller_on_forward(struct operation *operation)
         forward_refuse(operation, KAFKA_INVALID_REQUEST, "the forwarded request cannot be read");
         return;
     }
-    api = find_forward(released_form_key(api->key, forwarded->kafka));
-    ASSERT(api);
     operation->kind = &api->kind;
     operation->access = access_of_forward(operation, request, forwarded->is_direct);
     if (api->key == API_ELECT_LEADERS && hold_election(operation)) return; /* first, so that the audit log has the request once */

@@ -17,6 +17,7 @@
  *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
  *   controller_audit.c      audit lines for changes that no client has asked for
  *   controller_recall.c     the metadata as this node last knew it, until it has caught up
+ *   controller_upgrade.c    a cluster below the lowest skiff.version raises itself
  *   controller_news.c       log lines about changes, for people
  *   controller_metrics.c    its part of /metrics */
 #ifndef SKIFF_CONTROLLER_NODE_CONTROLLER_INTERNAL_H
@@ -111,8 +112,10 @@ struct controller_node {
     struct image image;
     struct image_delta delta;
     struct uuid cluster_id;
+    struct upgrade *upgrade;
     /* Office. */
-    struct raft_node_leader leader;
+    struct raft_node_leader raft_leader; /* as Raft has said it */
+    struct raft_node_leader leader;      /* the same, but is_self is false while the cluster needs an upgrade */
     bool awaits_election; /* the leader was lost a moment ago, and no other is known yet */
     struct env_timer election_timer;
     struct heartbeats heartbeats;
@@ -147,6 +150,8 @@ static inline bool controller_is_active(const struct controller_node *node) { re
 /* controller_node.c */
 void controller_fail(struct controller_node *node, const char *reason);
 void controller_publish_silence(struct controller_node *node);
+/* Takes or leaves the office, as node->raft_leader and the image demand. */
+void controller_follow_leader(struct controller_node *node, int64_t now_us);
 /* Lets the authorizer decide once the image has all that was committed before this node started (U-DENY). */
 void controller_check_caught_up(struct controller_node *node);
 
@@ -221,7 +226,6 @@ void voters_on_remove(struct operation *operation, const void *message);
 void voters_on_update(struct operation *operation, const void *message);
 void voters_on_timer(struct env_timer *timer, int64_t now_us);
 void voters_end_office(struct controller_node *node);
-struct controllers_level voters_lowest_level(const struct controller_node *node);
 
 /* controller_tools.c */
 void controller_on_tool_request(struct controller_node *node, struct request *request);
@@ -275,8 +279,6 @@ void watch_end_office(struct controller_node *node);
 /* A node has sent a request to the active controller; `is_watching`: a WATCH. */
 void watch_on_word(struct controller_node *node, int32_t node_id, bool is_watching, int64_t now_us);
 void watch_on_request(struct operation *operation);
-/* Whether all unfenced brokers have a version that keeps a watch. */
-bool watch_is_kept_by_all(const struct controller_node *node);
 
 /* controller_demotion.c */
 void demoter_begin_office(struct controller_node *node, int64_t now_us);
@@ -334,6 +336,17 @@ void own_change_on_decided(struct operation *operation);
 void own_change_on_committed(struct operation *operation);
 /* After an entry of Raft's own. */
 void own_change_of_voters(struct controller_node *node);
+
+/* ---- controller_upgrade.c ---- */
+
+void upgrade_create(struct controller_node *node);
+void upgrade_destroy(struct controller_node *node);
+/* After the snapshot is loaded, and before Raft starts. */
+void upgrade_begin(struct controller_node *node);
+/* The image has changed, or has caught up. */
+void upgrade_on_applied(struct controller_node *node);
+/* The callback `admits` of raft_node.h; `user` is the controller_node. */
+bool upgrade_admits(void *user, int32_t node_id, const struct raft_card *card);
 
 /* ---- controller_recall.c ---- */
 

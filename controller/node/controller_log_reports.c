@@ -1,5 +1,4 @@
 /* REPORT_LOGS: takes the brokers' reports of where their logs end, and holds the elections that these allow. */
-#include "controller/control/feature_control.h"
 #include "controller/control/replication_control.h"
 #include "controller/node/controller_internal.h"
 #include "proto/pb.h"
@@ -27,8 +26,7 @@ const struct operation_kind REPORT_LOGS = {"elect by reported logs", lock_report
 void controller_on_log_reports(struct operation *operation)
 {
     struct controller_node *node = operation->controller;
-    if (image_feature_level(&node->image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION)
-        log_reports_add(&node->log_reports, &node->image, operation->message, env_now_us(node->env));
+    log_reports_add(&node->log_reports, &node->image, operation->message, env_now_us(node->env));
     operation_submit(operation);
     controller_retry_held(node);
 }

@@ -109,6 +109,10 @@ void controller_node_measure(const struct controller_node *node, struct metrics 
 
 bool controller_node_is_ready(const struct controller_node *node, char reason[static CONTROLLER_REASON_MAX])
 {
+    if (controller_node_awaits_upgrade(node)) {
+        (void)snprintf(reason, CONTROLLER_REASON_MAX, "the cluster's skiff.version is too low for this release: the log says what to do");
+        return false;
+    }
     bool has_leader = !node->has_failed && node->leader.id != RAFT_NOBODY;
     const char *why = raft_rollback(raft_node_raft(node->raft)) ? ROLLBACK_REASON : "this controller knows no leader of the quorum";
     (void)snprintf(reason, CONTROLLER_REASON_MAX, "%s", has_leader ? "" : why);

@@ -61,7 +61,6 @@ static void decide_move_step(struct operation *operation)
     struct control control = operation_control(operation);
     int64_t now_us = env_now_us(node->env);
     struct move_input input = {.calm_ms = (now_us - mover->brokers_changed_us) / 1000,
-                               .has_old_brokers = !watch_is_kept_by_all(node),
                                .survey = mover->survey ? log_survey_result(mover->survey) : NULL};
     struct move_outcome outcome = move_step(&control, &input);
     bool has_changed_moves = !records_is_empty(control.records);

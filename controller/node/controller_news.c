@@ -4,7 +4,6 @@
 #include "common/config/config.h"
 #include "common/log_limit.h"
 #include "common/mem.h"
-#include "controller/control/feature_control.h"
 #include "controller/node/controller_internal.h"
 
 #include <stdio.h>
@@ -29,7 +28,7 @@ struct news {
     bool is_due; /* the timer runs */
     int64_t told_us;
     struct news_list lists[NEWS_KINDS];
-    struct log_limit changes, compacted;
+    struct log_limit changes;
     struct refusal_history *refusals;
 };
 
@@ -66,8 +65,7 @@ static void name_eligible(const struct image_partition *partition, char *text, s
 static bool elects_longest_log(const struct image *image, const struct image_partition *partition)
 {
     const struct image_broker *broker = image_broker_get(image, image_replicas(partition).ids[0]);
-    return broker && !broker->is_flushing && partition->flush_rule == FLUSH_BY_NODE && partition->replica_count > 1 &&
-           image_feature_level(image, FEATURE_SKIFF) >= SKIFF_LEVEL_SAFE_DELETION;
+    return broker && !broker->is_flushing && partition->flush_rule == FLUSH_BY_NODE && partition->replica_count > 1;
 }
 
 static void collect_change(struct news *news, const struct partition_change *change)
@@ -150,28 +148,6 @@ static void on_news_timer(struct env_timer *timer, int64_t now_us)
 
 /* ---- topics that keep everything ------------------------------------------------------------------------------------- */
 
-static void warn_of_compaction(struct news *news, const struct image_topic *topic, int64_t now_us)
-{
-    const char *policy = image_topic_config(&news->node->image, topic, "cleanup.policy", "log.cleanup.policy");
-    bool is_internal = strncmp(topic->name, "__", 2) == 0; /* the offsets topic is kept small in another way (snapshot_policy.h) */
-    if (!policy || strcmp(policy, "compact") != 0 || is_internal) return;
-    if (image_feature_level(&news->node->image, "skiff.version") >= SKIFF_LEVEL_STORAGE) return;
-    log_line_limited(env_logger(news->node->env), &news->compacted, now_us, "topics with cleanup.policy=compact", "controller",
-                     "topic %s has cleanup.policy=compact, but keeps all its records until skiff.version is raised: upgrade all nodes, "
-                     "then run skiff features upgrade",
-                     topic->name);
-}
-
-static void look_at_policies(struct news *news, const struct image_delta *delta, int64_t now_us)
-{
-    for (uint32_t i = 0; i < delta->topics_configured.count; i++) warn_of_compaction(news, delta->topics_configured.items[i], now_us);
-    for (uint32_t i = 0; i < delta->topics_created.count; i++) {
-        const struct image_topic *topic = delta->topics_created.items[i];
-        /* A topic with settings of its own was handled above. */
-        if (topic->configs.count == 0) warn_of_compaction(news, topic, now_us);
-    }
-}
-
 /* ---- the controller's side ------------------------------------------------------------------------------------------- */
 
 void news_on_committed(struct controller_node *node, int64_t now_us)
@@ -180,7 +156,6 @@ void news_on_committed(struct controller_node *node, int64_t now_us)
     const struct image_delta *delta = &node->delta;
     if (!controller_is_active(node)) return;
     for (uint32_t i = 0; i < delta->partition_count; i++) collect_change(news, &delta->partitions[i]);
-    look_at_policies(news, delta, now_us);
     bool has_news = false;
     for (int kind = 0; kind < NEWS_KINDS; kind++) has_news |= news->lists[kind].count > 0;
     if (!has_news || news->is_due) return;

@@ -3,7 +3,7 @@
 #include "common/assert.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/control/feature_control.h"
+#include "controller/control/upgrade_control.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/notes.h"
 #include "controller/metadata/snapshot.h"
@@ -50,9 +50,10 @@ void controller_fail(struct controller_node *node, const char *reason)
     if (node->config.on_failed) node->config.on_failed(node->config.user, reason);
 }
 
+/* Until a cluster is upgraded, its voters stay as they are. An earlier release may not be able to read a change. */
 static void follow_feature_level(struct controller_node *node)
 {
-    if (node->raft && image_feature_level(&node->image, "skiff.version") >= SKIFF_LEVEL_VOTER_CHANGES) raft_node_allow_changes(node->raft);
+    if (node->raft && image_feature_level(&node->image, FEATURE_SKIFF) >= SKIFF_LEVEL_MIN) raft_node_allow_changes(node->raft);
 }
 
 /* Clears the delta after all others have used it. Leaders may have to move because of these changes. */
@@ -80,12 +81,14 @@ void controller_check_caught_up(struct controller_node *node)
     recall_end(node);
     node_security_on_caught_up(node->security);
     node_security_on_cluster(node->security);
+    upgrade_on_applied(node);
 }
 
 static void note_applied_term(struct controller_node *node, int64_t term)
 {
     node->applied_term = term;
     controller_check_caught_up(node);
+    upgrade_on_applied(node);
 }
 
 static void on_controller_committed(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us)
@@ -115,6 +118,7 @@ static struct buf *on_take_snapshot(void *user)
 {
     struct controller_node *node = user;
     struct writer bytes;
+    if (upgrade_is_needed(&node->image)) return NULL; /* an earlier release may not be able to read it */
     writer_init(&bytes, 4096);
     snapshot_write(&node->image, &bytes);
     return writer_take(&bytes);
@@ -145,7 +149,6 @@ static void decide_bootstrap(struct operation *operation)
     struct control control = operation_control(operation);
     char text[UUID_TEXT_SIZE];
     uuid_text(node->cluster_id, text);
-    control.controllers = voters_lowest_level(node);
     const char *name = node->config.defaults.cluster_name;
     cluster_bootstrap(&control, name && uuid_equal(uuid_of_name(slice_str(name)), node->cluster_id) ? name : text, &node->config.defaults);
 }
@@ -186,24 +189,32 @@ static void on_election_overdue(struct env_timer *timer, int64_t)
     if (node->leader.id == RAFT_NOBODY) controller_retry_held(node);
 }
 
-static void on_leader(void *user, const struct raft_node_leader *leader, int64_t now_us)
+void controller_follow_leader(struct controller_node *node, int64_t now_us)
 {
-    struct controller_node *node = user;
-    if (node->has_failed) return;
+    struct raft_node_leader leader = node->raft_leader;
+    if (upgrade_is_needed(&node->image) && !MUTANT("serves_before_upgrade")) leader.is_self = false;
     bool was_active = controller_is_active(node);
-    bool is_new_office = leader->is_self && (!was_active || node->leader.term != leader->term);
-    if (leader->id != node->leader.id) {
-        node->awaits_election = leader->id == RAFT_NOBODY;
+    bool is_new_office = leader.is_self && (!was_active || node->leader.term != leader.term);
+    if (leader.id != node->leader.id) {
+        node->awaits_election = leader.id == RAFT_NOBODY;
         if (node->awaits_election) env_timer_set(node->env, &node->election_timer, now_us + ELECTION_WAIT_US);
     }
-    node->leader = *leader;
+    node->leader = leader;
     controller_check_caught_up(node);
-    if (was_active && (!leader->is_self || is_new_office)) leave_controller_office(node);
+    if (was_active && (!leader.is_self || is_new_office)) leave_controller_office(node);
     if (is_new_office) take_controller_office(node, now_us);
     /* Requests may have come before this office, and were held. */
     controller_retry_held(node);
     watch_on_leader(node, now_us);
     publish_leader(node);
+}
+
+static void on_leader(void *user, const struct raft_node_leader *leader, int64_t now_us)
+{
+    struct controller_node *node = user;
+    if (node->has_failed) return;
+    node->raft_leader = *leader;
+    controller_follow_leader(node, now_us);
 }
 
 static void on_cluster(void *user, struct uuid cluster_id, struct uuid, int64_t)
@@ -259,6 +270,7 @@ static void init_state(struct controller_node *node)
     log_reports_init(&node->log_reports);
     watch_create(node);
     news_create(node);
+    upgrade_create(node);
     locks_init(&node->locks);
     quotas_init(&node->quotas, env_random64(node->env));
     list_init(&node->waiting);
@@ -291,6 +303,7 @@ static void deinit_state(struct controller_node *node)
     deletions_end_office(node);
     watch_destroy(node);
     news_destroy(node);
+    upgrade_destroy(node);
     locks_deinit(&node->locks);
     quotas_deinit(&node->quotas);
     heartbeats_deinit(&node->heartbeats);
@@ -341,6 +354,7 @@ static enum err open_raft(struct controller_node *node)
         .terms = on_terms,
         .rolled_back = on_rolled_back,
         .cluster = on_cluster,
+        .admits = upgrade_admits,
         .is_removed = is_node_removed,
         .listen = listen_at_place,
         .failed = on_raft_failed,
@@ -371,6 +385,7 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
     node->env = env;
     node->config = *config;
     node->config.raft.level = SKIFF_LEVEL_MAX;
+    node->config.raft.level_min = SKIFF_LEVEL_MIN;
     /* socket.request.max.bytes is about clients: a small one must not stop replication. */
     if (node->config.limits.frame_bytes_max < RAFT_FRAME_BYTES_MAX) node->config.limits.frame_bytes_max = RAFT_FRAME_BYTES_MAX;
     init_state(node);
@@ -385,6 +400,7 @@ enum err controller_node_create(struct env *env, const struct controller_node_co
     }
     follow_feature_level(node);
     recall_begin(node);
+    upgrade_begin(node);
     raft_node_start(node->raft);
     *out = node;
     return ERR_OK;

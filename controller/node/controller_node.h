@@ -39,6 +39,8 @@ struct controller_node_config {
     void *receiver; /* metadata_update.receiver */
     /* The disk has failed, or the log holds a record that this version does not know. The node must end. Optional. */
     void (*on_failed)(void *user, const char *reason);
+    /* controller_node_awaits_upgrade() has become false. Optional. */
+    void (*on_upgraded)(void *user);
     void *user;
 };
 
@@ -49,6 +51,9 @@ void controller_node_configure(struct controller_node_config *out, const struct 
 /* Recovers the log (waits for the disk), listens and joins the quorum. The config is copied, except what it points to. ERR_LOGIN:
  * its settings of security are wrong, and the log says how. */
 enum err controller_node_create(struct env *env, const struct controller_node_config *config, struct controller_node **out);
+/* Whether the metadata is below the lowest skiff.version. If that is so after controller_node_create(), the broker must leave its logs
+ * alone until on_upgraded(), so that an earlier release can still start on them. */
+bool controller_node_awaits_upgrade(const struct controller_node *node);
 /* Hands the leadership to another voter, if this node leads. False: there is no other one. */
 bool controller_node_resign(struct controller_node *node);
 /* No callback or update follows. Requests under way are dropped. */

@@ -92,8 +92,6 @@ static void move_to(struct operation *operation, struct list *list, enum operati
 struct control operation_control(struct operation *operation)
 {
     struct controller_node *node = operation->controller;
-    /* Leaders of older versions do not know which followers are full, and would propose them for the ISR without end. */
-    const struct told_replicas *full = watch_is_kept_by_all(node) ? &node->full : NULL;
     return (struct control){.image = &node->image,
                             .settings = &node->config.settings,
                             .prng = &node->prng,
@@ -104,7 +102,7 @@ struct control operation_control(struct operation *operation)
                             .access = operation->access,
                             .wall_ms = env_wall_ms(node->env),
                             .uncounted_ms = deletions_uncounted_ms(node),
-                            .full = full,
+                            .full = &node->full,
                             .offline = &node->offline,
                             .logs = &node->log_reports,
                             .reach = &node->reach};

@@ -409,7 +409,7 @@ static void dispatch_private(struct controller_node *node, struct request *reque
 {
     for (size_t i = 0; i < ARRAY_COUNT(RPCS); i++) {
         if (RPCS[i].key != request->api_key) continue;
-        bool is_elected = node->leader.id == node->config.raft.node_id;
+        bool is_elected = node->leader.id == node->config.raft.node_id && !controller_node_awaits_upgrade(node);
         if (controller_is_active(node))
             start(node, &RPCS[i], request);
         else if (is_elected)

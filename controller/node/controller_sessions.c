@@ -6,6 +6,7 @@
 #include "controller/control/demotion_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/replication_control.h"
+#include "controller/control/upgrade_control.h"
 #include "controller/node/controller_internal.h"
 
 #define DIAL_TIMEOUT_US  1000000
@@ -86,15 +87,24 @@ static bool is_running_voter(const struct controller_node *node, int32_t id, int
     return is_running;
 }
 
+static bool is_named_as_lost(const struct controller_node *node, int32_t id)
+{
+    const struct config *file = node->config.settings.file;
+    return file && upgrade_is_node_lost(file->values[CONFIG_UPGRADE_LOST_NODES].text, id);
+}
+
 /* After a restart of the whole cluster the old processes leave the ISRs one by one. With min.insync.replicas=1, as in the configs that have
- * a zookeeper.connect, only the last one may lead again. So that must not be a node that has stayed down. Any order is safe. The wait ends
- * with the other broker's session at the latest. */
+ * a zookeeper.connect, only the last one may lead again. So that must not be a node that has stayed down, or is in upgrade.lost.nodes. Any
+ * order is safe. The wait ends with the other broker's session at the latest. */
 bool sessions_must_leave_later(const struct controller_node *node, int32_t broker_id, int64_t now_us)
 {
     const struct image_broker *other = NULL;
-    if (!node->config.raft.meeting || !is_running_voter(node, broker_id, now_us)) return false;
-    for (uint32_t at = 0; (other = image_next_broker(&node->image, &at));)
-        if (!other->fenced && !heartbeats_is_connected(&node->heartbeats, other) && !is_running_voter(node, other->id, now_us)) return true;
+    if (is_named_as_lost(node, broker_id)) return false;
+    bool follows_absent = node->config.raft.meeting && is_running_voter(node, broker_id, now_us);
+    for (uint32_t at = 0; (other = image_next_broker(&node->image, &at));) {
+        if (other->fenced || heartbeats_is_connected(&node->heartbeats, other)) continue;
+        if (is_named_as_lost(node, other->id) || (follows_absent && !is_running_voter(node, other->id, now_us))) return true;
+    }
     return false;
 }
 

@@ -17,7 +17,6 @@
 #include "proto/codec.h"
 #include "proto/frame.h"
 #include "proto/refusal.h"
-#include "proto/released_forms.h"
 
 #include <stdlib.h>
 
@@ -499,13 +498,6 @@ static const struct tool_api *find_tool(int16_t key)
     return NULL;
 }
 
-/* A released form is served like its private key, if a controller has that and the client has logged in. */
-static const struct tool_api *adopt_released_tool(const struct tool_call *call, const struct tool_api *api, const void *message)
-{
-    const struct tool_api *meant = find_tool(released_form_key(api->key, message));
-    return meant && has_passed_login(call->request) ? meant : api;
-}
-
 static void serve(struct tool_call *call, const struct tool_api *api, struct slice body)
 {
     void *message = NULL;
@@ -513,7 +505,7 @@ static void serve(struct tool_call *call, const struct tool_api *api, struct sli
     enum err err = request_decode(&call->cost, body, &call->arena, &message);
     if (err == ERR_OK) call->arena.cap = call->arena.used + request_response_budget(&call->cost, message);
     if (err == ERR_OK)
-        adopt_released_tool(call, api, message)->serve(call, message);
+        api->serve(call, message);
     else if (err == ERR_LIMIT)
         controller_refuse_cost(call->node, call->request, &call->cost);
     else

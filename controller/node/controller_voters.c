@@ -1,11 +1,10 @@
-/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853) on the active controller, and the feature level that controllers support.
+/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853) on the active controller.
  *
  * These requests write no records. One of them at a time is looked at again and again: first until Raft begins the change, then until the
  * change is committed. As in Kafka, a second request meanwhile gets REQUEST_TIMED_OUT. */
 #include "common/checked.h"
 #include "common/config/listeners.h"
 #include "common/mem.h"
-#include "controller/control/feature_control.h"
 #include "controller/node/controller_internal.h"
 #include "controller/quorum/raft_addresses.h"
 #include "controller/raft/raft_membership.h"
@@ -41,22 +40,6 @@ static struct raft_peer_status *list_members(const struct controller_node *node,
     struct raft_peer_status *peers = mem_calloc(*count, sizeof *peers);
     (void)raft_node_peers_status(node->raft, peers, *count);
     return peers;
-}
-
-struct controllers_level voters_lowest_level(const struct controller_node *node)
-{
-    struct controllers_level lowest = {.level = node->config.raft.level, .node_id = node->config.raft.node_id};
-    size_t count = 0;
-    struct raft_peer_status *peers = list_members(node, &count);
-    for (size_t i = 1; i < count; i++) {
-        const struct raft_card *card = raft_node_card(node->raft, peers[i].member);
-        bool is_broker = peers[i].is_broker_only || image_broker_get(&node->image, peers[i].member.id);
-        if (!card && is_broker) continue; /* its registration has its range */
-        uint32_t level = card ? card->level : SKIFF_LEVEL_WITHOUT_CARDS;
-        if (level < lowest.level) lowest = (struct controllers_level){level, peers[i].member.id};
-    }
-    mem_free(peers);
-    return lowest;
 }
 
 /* ---- which voters are wanted ----------------------------------------------------------------------------------------- */
@@ -201,7 +184,7 @@ static struct refusal check_voter_request(const struct voter_request *request)
         return REFUSE(&control, INVALID_REQUEST, "The request has no valid address for the listener %s.", node->config.listener_name);
     if (node->voter_request)
         return NOT_YET(&control, "A change of voter %d is under way: try again after it.", node->voter_request->voter.id);
-    return feature_check_level(&control, SKIFF_LEVEL_VOTER_CHANGES, "Changes of the voters");
+    return NOT_REFUSED;
 }
 
 static void submit_voter_request(const struct voter_request *request, int64_t wait_ms)

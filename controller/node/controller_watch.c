@@ -483,14 +483,6 @@ void watch_on_leader(struct controller_node *node, int64_t now_us)
     watch_schedule(node);
 }
 
-bool watch_is_kept_by_all(const struct controller_node *node)
-{
-    struct image_broker *broker;
-    for (uint32_t at = 0; (broker = image_next_broker(&node->image, &at));)
-        if (!broker->fenced && broker->id != node->config.raft.node_id && !reach_knows(&node->reach, broker->id)) return false;
-    return true;
-}
-
 void watch_begin_office(struct controller_node *node, int64_t now_us)
 {
     struct watch *watch = node->watch;

@@ -161,6 +161,8 @@ void raft_addresses_own_card(const struct raft_addresses *addresses, const struc
     const struct raft_node_voter *leader =
         message->type == RAFT_PROBE_ANSWER ? address_for_others(addresses, message->probe.leader.id) : NULL;
     *card = (struct raft_card){.level = config->level, .wants_vote = config->wants_vote, .formatted_id = config->formatted_id};
+    card->level_min = config->level_min;
+    card->agrees_to_upgrade = config->agrees_to_upgrade;
     card->is_founding = config->is_founding;
     if (config->meeting) card->meeting_path = config->meeting->path;
     if (own) card->address = *own;

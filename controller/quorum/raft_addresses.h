@@ -61,7 +61,7 @@ void raft_addresses_read_log(struct raft_addresses *addresses, int64_t applied_i
 void raft_addresses_on_applied(struct raft_addresses *addresses, const struct raft_entry *entry);
 
 /* A snapshot replaces entries with addresses, so it has the last ones in front of the owner's state. Without such entries it is the state
- * alone, as before skiff.version 3. Takes over the reference of `state`, and returns one. */
+ * alone. Takes over the reference of `state`, and returns one. */
 struct buf *raft_addresses_put_before(const struct raft_addresses *addresses, struct buf *state);
 /* The same with these addresses, for a quorum that has no log yet. */
 struct buf *raft_addresses_put_given(const struct raft_node_voter *given, uint32_t count, struct slice state);

@@ -139,8 +139,10 @@ static void take_raft_snapshot(struct raft_node *node)
     if (node->bytes_since_snapshot < enough || node->applied_index <= status.snapshot.index) return;
     /* A snapshot of many partitions holds up the loop, and their failover writes enough to make one due. */
     if (now_us < node->burst_ends_us && node->bytes_since_snapshot / 2 < enough) return;
+    struct buf *state = node->callbacks.take_snapshot(node->callbacks.user);
+    if (!state) return;
     raft_describe_snapshot(node->raft, node->applied_index, &snapshot);
-    struct buf *bytes = raft_addresses_put_before(node->addresses, node->callbacks.take_snapshot(node->callbacks.user));
+    struct buf *bytes = raft_addresses_put_before(node->addresses, state);
     raft_store_note_committed(node->store, raft_committed_terms(node->raft));
     bool is_taken = raft_store_take_snapshot(node->store, &snapshot, bytes);
     buf_unref(bytes);
@@ -419,8 +421,17 @@ static void tell_send_failed(struct raft_node *node, int32_t node_id)
     raft_node_process(node, &event);
 }
 
-/* False: this node does not understand the message. `peer_id`: the controller that was asked, for an answer (token 0). */
-static bool receive_message(struct raft_node *node, struct slice body, uint64_t token, int16_t api_key, int32_t peer_id)
+static bool is_message_admitted(const struct raft_node *node, const struct raft_message *message, const struct raft_card *card)
+{
+    struct uuid own = raft_cluster_id(node->raft);
+    bool is_foreign = !uuid_is_zero(own) && !uuid_is_zero(message->cluster_id) && !uuid_equal(own, message->cluster_id);
+    return is_foreign || !node->callbacks.admits || node->callbacks.admits(node->callbacks.user, message->from.id, card);
+}
+
+enum reception { RECEPTION_TAKEN, RECEPTION_UNREADABLE, RECEPTION_NOT_ADMITTED };
+
+/* `peer_id`: the controller that was asked, for an answer (token 0). */
+static enum reception receive_message(struct raft_node *node, struct slice body, uint64_t token, int16_t api_key, int32_t peer_id)
 {
     struct raft_message message;
     struct raft_wire_parts parts;
@@ -431,19 +442,21 @@ static bool receive_message(struct raft_node *node, struct slice body, uint64_t 
     /* FOLLOW is answered with APPEND or SNAPSHOT. No other request may come as an answer. */
     if (is_sound && !token && is_request) is_sound = message.type == RAFT_APPEND || message.type == RAFT_SNAPSHOT;
     bool is_misdirected = !token && !note_peer_answer(node, peer_id, is_sound ? &message : NULL);
-    if (is_sound) {
+    bool is_admitted = is_sound && is_message_admitted(node, &message, &parts.card);
+    if (is_admitted) {
         message.request = token;
         take_raft_message(node, &message, &parts.card, peer_id);
     }
-    if (is_misdirected) tell_send_failed(node, peer_id); /* or Raft would wait for that peer's answer for ever */
+    /* Otherwise Raft would wait for that peer's answer for ever. */
+    if (is_misdirected || (!token && !is_admitted)) tell_send_failed(node, peer_id);
     raft_wire_release(&parts);
-    return is_sound;
+    return is_admitted ? RECEPTION_TAKEN : is_sound ? RECEPTION_NOT_ADMITTED : RECEPTION_UNREADABLE;
 }
 
 static void on_raft_answered(void *user, int32_t node_id, struct slice body, int64_t)
 {
     struct raft_node *node = user;
-    if (!receive_message(node, body, 0, 0, node_id))
+    if (receive_message(node, body, 0, 0, node_id) == RECEPTION_UNREADABLE)
         log_line(env_logger(node->env), LOG_WARN, "raft", "cannot read the response of node %d: it is not a Raft message", node_id);
 }
 
@@ -471,12 +484,13 @@ enum request_progress raft_node_on_request(struct raft_node *node, struct reques
         return REQUEST_DONE;
     }
     uint64_t token = raft_outbox_open(node->outbox, request);
-    bool is_sound =
-        request->api_version == PRIVATE_API_VERSION && receive_message(node, request->body, token, request->api_key, RAFT_NOBODY);
+    enum reception reception = RECEPTION_UNREADABLE;
+    if (request->api_version == PRIVATE_API_VERSION) reception = receive_message(node, request->body, token, request->api_key, RAFT_NOBODY);
     if (!raft_outbox_is_open(node->outbox, token)) return REQUEST_DONE;
-    if (is_sound) return REQUEST_PARKED;
+    if (reception == RECEPTION_TAKEN) return REQUEST_PARKED;
     raft_outbox_release(node->outbox, token);
-    request_close(request, "not a message of this version between controllers");
+    request_close(request, reception == RECEPTION_UNREADABLE ? "not a message of this version between controllers"
+                                                             : "its node runs an earlier release");
     return REQUEST_DONE;
 }
 
@@ -676,6 +690,8 @@ void raft_node_transfer(struct raft_node *node)
     event.node_id = RAFT_NOBODY;
     raft_node_process(node, &event);
 }
+
+void raft_node_agree_to_upgrade(struct raft_node *node, bool agrees) { node->config.agrees_to_upgrade = agrees; }
 
 void raft_node_on_silence(struct raft_node *node, int32_t node_id) { on_broken(node, node_id, env_now_us(node->env)); }
 

@@ -20,7 +20,8 @@ struct raft_node_voter {
 
 /* What a node says of itself with each message: RaftCard in proto/raft.proto. */
 struct raft_card {
-    uint32_t level;
+    uint32_t level, level_min;
+    bool agrees_to_upgrade;
     bool wants_vote;
     struct uuid formatted_id;
     struct raft_node_voter address, leader; /* port 0: none */
@@ -54,7 +55,8 @@ struct raft_node_config {
     bool is_founding;                   /* set by raft_meeting.c, for the card */
     bool only_joins;                    /* founds no cluster, even if it finds itself behind the seeds */
     bool wants_vote;                    /* controller.quorum.auto.join.enable */
-    uint32_t level;                     /* the highest skiff.version of this build */
+    uint32_t level, level_min;          /* the highest and the lowest skiff.version of this build */
+    bool agrees_to_upgrade;             /* set by raft_node_agree_to_upgrade(), for the card */
     struct uuid formatted_id;           /* the directory.id in meta.properties, or zero */
     struct uuid expected_cluster_id;    /* of the records on this node, or zero; an empty directory then joins no other cluster */
     struct uuid proposed_cluster_id;    /* from `storage format`, or zero: a random one */
@@ -95,7 +97,7 @@ struct raft_node_callbacks {
     /* Called once for every committed entry, in order and without gaps. `bytes` is NULL for Raft's own entries. The buffer is borrowed:
      * take a reference to keep it. */
     void (*committed)(void *user, int64_t index, int64_t term, struct buf *bytes, int64_t now_us);
-    /* Returns the state after the last `committed` or `load_snapshot`, as one reference. */
+    /* Returns the state after the last `committed` or `load_snapshot`, as one reference. NULL: no snapshot may be taken now. */
     struct buf *(*take_snapshot)(void *user);
     /* Replaces the whole state. An error ends the node (on_failed). */
     enum err (*load_snapshot)(void *user, int64_t index, int64_t term, struct slice bytes, int64_t now_us);
@@ -108,6 +110,8 @@ struct raft_node_callbacks {
     void (*rolled_back)(void *user, const char *text);
     /* The cluster's id is known. Called once per start. */
     void (*cluster)(void *user, struct uuid cluster_id, struct uuid directory_id, int64_t now_us);
+    /* Optional. Called for each message that is not of another cluster. With false, Raft does not get the message. */
+    bool (*admits)(void *user, int32_t node_id, const struct raft_card *card);
     /* Optional. Whether an operator has removed this node from the cluster. Then only an operator gives it a vote. */
     bool (*is_removed)(void *user, int32_t node_id);
     /* Only with a meeting: takes requests at this address, too. False: it is not free. */
@@ -146,7 +150,9 @@ void raft_node_transfer(struct raft_node *node);
 void raft_node_on_silence(struct raft_node *node, int32_t node_id);
 /* That broker was given something which the metadata does not know, although entry `index` was committed later. The node halts. */
 void raft_node_on_rollback(struct raft_node *node, int32_t broker_id, int64_t index, int32_t generation);
-/* All nodes understand entries with addresses (skiff.version 3). Until then only the disk of a voter can be replaced. */
+/* What the cards of this node say from now on. */
+void raft_node_agree_to_upgrade(struct raft_node *node, bool agrees);
+/* Until this call only the disk of a voter can be replaced. */
 void raft_node_allow_changes(struct raft_node *node);
 /* Begins to make these the voters. New ones must be learners. */
 enum raft_change_verdict raft_node_change_voters(struct raft_node *node, const struct raft_voters *wanted);

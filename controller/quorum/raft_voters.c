@@ -95,17 +95,16 @@ static void advise_operator(struct raft_node *node, const struct raft_voters *id
         obstacle = "run `skiff quorum add ID --bootstrap-server HOST:PORT` or `kafka-metadata-quorum add-controller`, or start them with "
                    "controller.quorum.auto.join.enable=true";
     log_line(env_logger(node->env), LOG_WARN, "raft",
-             "controllers without a vote: %s. They cannot take over when the voters (%s) are lost: %s%s", idle_text, voters_text,
-             node->voters.may_change ? "" : "upgrade all nodes and run `skiff features upgrade`, then ", obstacle);
+             "controllers without a vote: %s. They cannot take over when the voters (%s) are lost: %s", idle_text, voters_text, obstacle);
 }
 
 static void tend_as_leader(struct raft_node *node, int64_t now_us)
 {
     struct raft_voters voters = raft_membership_now(node->raft)->current, idle = find_aspirants(node, false);
     const char *obstacle = NULL;
-    if (node->voters.may_change && !raft_addresses_are_logged(node->addresses))
+    if (!raft_addresses_are_logged(node->addresses))
         (void)raft_node_change_voters(node, &voters);
-    else if (node->voters.may_change)
+    else
         obstacle = let_aspirants_join(node);
     advise_operator(node, &idle, obstacle, now_us);
 }
@@ -131,7 +130,7 @@ void raft_voters_tend(struct raft_node *node)
 {
     int64_t now_us = env_now_us(node->env);
     int32_t id = node->config.node_id;
-    if (node->has_failed || node->applied_index == 0) return;
+    if (node->has_failed || node->applied_index == 0 || !node->voters.may_change) return;
     if (raft_known_leader(node->raft).id == RAFT_NOBODY || !raft_membership_is_settled(node->raft)) return;
     if (raft_is_leader(node->raft)) {
         tend_as_leader(node, now_us);

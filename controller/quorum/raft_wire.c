@@ -293,6 +293,8 @@ struct buf *raft_wire_encode_card(const struct raft_card *card)
     Skiff__RaftCard out;
     skiff__raft_card__init(&out);
     out.level = card->level;
+    out.level_min = card->level_min;
+    out.agrees_to_upgrade = card->agrees_to_upgrade;
     out.host = pb_lend(card->address.host);
     out.port = card->address.port;
     out.is_founding = card->is_founding;
@@ -396,6 +398,8 @@ static void decode_follow(const Skiff__RaftFollow *in, struct raft_message *mess
 static void decode_card(const Skiff__RaftCard *in, int32_t id, struct raft_card *card)
 {
     card->level = in->level;
+    card->level_min = in->level_min;
+    card->agrees_to_upgrade = in->agrees_to_upgrade;
     card->is_founding = in->is_founding;
     card->meeting_path = in->meeting_path;
     card->wants_vote = in->wants_vote;

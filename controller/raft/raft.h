@@ -439,7 +439,6 @@ bool raft_message_is_request(enum raft_message_type type);
 
 /* Entry 1 and every later change of the voters, as RAFT_ENTRY_VOTERS carries it. */
 struct buf *raft_membership_encode(struct uuid cluster_id, const struct raft_membership *membership);
-/* With addresses the entry has a format that needs skiff.version 3. */
 struct buf *raft_membership_encode_with(struct uuid cluster_id, const struct raft_membership *membership, struct slice addresses);
 /* Empty if the entry has none. */
 struct slice raft_membership_addresses(struct slice bytes);

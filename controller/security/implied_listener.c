@@ -74,8 +74,7 @@ static const struct image_broker *find_plaintext_broker(const struct image *imag
 static const char *find_transition_obstacle(const struct image *image)
 {
     if (!*image->cluster_id) return "this node has joined a cluster";
-    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_IMPLIED_LOGIN)
-        return "all nodes are upgraded and you have run `skiff cluster upgrade`";
+    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_MIN) return "the cluster has raised its skiff.version";
     return find_plaintext_broker(image) ? "no broker has a PLAINTEXT inter-broker listener: restart or remove those that have one" : NULL;
 }
 
@@ -134,7 +133,7 @@ const char *node_security_failed_login(const struct node_security *security, str
     const char *peer = gate_lenient_node(&security->implied->gate);
     int32_t id = config_node_id(security->config);
     if (has_fallen_back(security->to_controllers) || has_fallen_back(security->to_seeds))
-        return ARENA_TEXT(arena, "node %d, the active controller, reaches another node only without them: " REPAIR_LOGIN, id);
+        return ARENA_TEXT(arena, "node %d reaches another node only without them: " REPAIR_LOGIN, id);
     return peer ? ARENA_TEXT(arena, "the node at %s reaches controller %d only without them: " REPAIR_LOGIN, peer, id) : NULL;
 }
 
@@ -170,5 +169,5 @@ void node_security_review(const struct node_security *security, struct arena *ar
     correct_ports_finding(security, arena, response);
     if (has_fallen_back(security->to_controllers))
         add_port_warning(arena, response, "its login at the active controller has failed, so it is connected without TLS and SASL",
-                         "unless that controller is still to be upgraded, " REPAIR_LOGIN);
+                         REPAIR_LOGIN);
 }

@@ -53,7 +53,7 @@ bool node_security_has_new_truststore(const struct node_security *security, cons
 void node_security_on_cluster(struct node_security *security);
 /* Another node has sent the controller a request on this connection, which may be NULL. */
 void node_security_on_node(struct node_security *security, struct connection *connection);
-/* Of the active controller: which connection between nodes SKIFF_LEVEL_IMPLIED_LOGIN would cut, and what to do. NULL: none. */
+/* Which connection of this controller to another node the step to SKIFF_LEVEL_MIN would cut, and what to do. NULL: none. */
 const char *node_security_failed_login(const struct node_security *security, struct arena *arena);
 /* Adds what only a running node knows to the findings of its config, for `skiff doctor`. `security` may be NULL. */
 void node_security_review(const struct node_security *security, struct arena *arena, struct api_versions_response *response);

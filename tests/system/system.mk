@@ -3,9 +3,9 @@ SYSTEM_PROGRAMS := $(sort $(shell find tests/system -maxdepth 2 '(' -name '*.sh'
 system = $(foreach name,$1,$(or $(filter $(SYSTEM_PROGRAMS),$(sort $(wildcard $(addprefix tests/system/$(name),.sh .py)))), \
            $(error tests/system/$(name) is no executable script)))
 stores = $(call system,$(addprefix store/,$1))
-NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data runbook/installed \
-              released/scripts soak/soak link/life tier/any_s3 nodes/ask runbook/queries soak/samples store/faulty_s3 tables/python \
-              console/screenshot)
+NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts released/build released/make_data released/make_site \
+              runbook/installed released/scripts soak/soak link/life tier/any_s3 nodes/ask runbook/queries soak/samples store/faulty_s3 \
+              tables/python console/screenshot)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(SYSTEM_PROGRAMS))
 
 CHECK_RUN_ASAN += $(call system,server/* $(addprefix registry/,three_nodes one_node logins checked_topics)) $(call stores,stores store_credentials) \
@@ -31,7 +31,7 @@ COMPAT_RUN += $(call system,link/from_kafka link/oldest_kafka link/moved_groups)
 CONTAINERS_RUN += $(call system,$(addprefix containers/,drop_in volumes first_try scanner confined limits examples dockerfile))
 CONTAINERS_RUN += $(filter-out %/rendering.sh %/hooks.sh,$(filter tests/system/kubernetes/%,$(SYSTEM_TESTS)))
 STATIC_RUN += $(call system,static/*) $(filter-out %/wheel.sh,$(filter tests/system/packages/%,$(SYSTEM_TESTS)))
-UPGRADE_RUN += $(call system,released/site_upgrade released/mixed_roles released/chart_values)
+UPGRADE_RUN += $(call system,released/site_upgrade released/lower_level released/mixed_roles released/chart_values)
 SCALE_RUN += $(call system,scale/thirty_nodes)
 LISTED := $(CHECK_RUN_ASAN) $(STATIC_RUN) $(DEPLOY_RUN) $(DEPLOY_RUN_RELEASED) $(COMPAT_RUN) $(CONTAINERS_RUN) \
           $(UPGRADE_RUN) $(SCALE_RUN)

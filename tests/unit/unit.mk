@@ -3,7 +3,7 @@ UNIT := $(patsubst %.c,$(B)/%,$(sort $(shell find tests/unit tests/node -name 't
 named = $(filter $(addprefix %/test_,$1),$(UNIT))
 # These try every crash point or every field, which takes eight times as long with sanitizers. `make check` runs them in the release
 # build, and `make long-sim` with sanitizers.
-UNIT_SLOW := $(call named,disk_move group_snapshot journal_crash log_clean log_recovery log_torn log_txn request_limits)
+UNIT_SLOW := $(call named,disk_move group_snapshot journal_crash log_clean log_recovery log_torn log_txn request_limits upgrade)
 # `make long-sim` runs these a second time, on nodes with three shards. The others look into the files or the timing of one.
 UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off demotion error_versions full_disk group_coordinator handlers log_admin \
                   produce_records produce_refusal produce_txn refusal request_limits schema_check settings_told tiers txn_coordinator waiting_requests)

@@ -6,7 +6,6 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/views/cluster_view.h"
-#include "controller/metadata/features.h"
 #include "gen/kmsg.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
@@ -18,7 +17,6 @@ struct feature_row {
     struct slice name;
     int16_t level;  /* in force; 0: the feature is off */
     int16_t newest; /* the highest that some node supports */
-    bool is_new;    /* it is off because it needs a higher skiff.version */
 };
 struct feature_survey {
     struct cluster_view view;
@@ -72,12 +70,7 @@ static bool survey_features(struct feature_survey *survey, struct client *client
     for (size_t n = 0; n < survey->view.node_count; n++)
         for (int32_t i = 0; survey->answers[n] && i < survey->answers[n]->supported_features_count; i++)
             note_supported_feature(survey, &survey->answers[n]->supported_features[i]);
-    for (size_t i = 0; i < survey->row_count; i++) {
-        const struct feature *feature = feature_find(survey->rows[i].name);
-        int16_t skiff_level = feature_survey_level(freshest, SLICE_LITERAL(FEATURE_SKIFF)); /* 0 on Apache Kafka */
-        survey->rows[i].level = feature_survey_level(freshest, survey->rows[i].name);
-        survey->rows[i].is_new = feature && skiff_level > 0 && feature->skiff_level > (uint32_t)skiff_level;
-    }
+    for (size_t i = 0; i < survey->row_count; i++) survey->rows[i].level = feature_survey_level(freshest, survey->rows[i].name);
     return true;
 }
 
@@ -100,7 +93,7 @@ static struct ids list_nodes_in_the_way(const struct feature_survey *survey, con
 }
 
 /* A feature that an operator has switched off stays off. */
-static bool is_to_raise(const struct feature_row *row) { return (row->level > 0 || row->is_new) && row->level < row->newest; }
+static bool is_to_raise(const struct feature_row *row) { return row->level > 0 && row->level < row->newest; }
 
 /* ---- describe ------------------------------------------------------------------------------------------------------ */
 

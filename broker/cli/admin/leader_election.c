@@ -44,7 +44,7 @@ static bool print_election_results(struct tool *tool, const struct elect_leaders
         tool_print(tool, "Successfully completed leader election (%s) for partitions %s\n", type, names_join(&elected, ", "));
     if (unchanged.count) tool_print(tool, "Valid replica already elected for partitions %s\n", names_join(&unchanged, ", "));
     if (elected.count && strcmp(type, "UNCLEAN") == 0)
-        cli_note(&tool->command, "a consumer that had read the lost records may skip new ones. From skiff.version 9 on, the committed "
+        cli_note(&tool->command, "a consumer that had read the lost records may skip new ones. The committed "
                                  "offsets are lowered, but a running consumer can keep its position. To be sure, stop such groups, and "
                                  "use `skiff group reset` with a time before the outage");
     return is_whole;

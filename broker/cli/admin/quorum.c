@@ -200,6 +200,5 @@ int command_quorum(int argc, char **argv)
     struct tool tool = {0};
     const struct cli_option options[] = {VERB_OPTIONS(tool), CLI_OPTION_YES_FOR("remove")};
     tool.command = CLI_COMMAND_OF_VERB(QUORUM_VERBS, argv[0], options);
-    tool.command.is_lenient = true;
     return tool_run(&tool, argc, argv, run_quorum_verb);
 }

@@ -124,7 +124,7 @@ static const struct delete_topics_response_skiff_topics *choose_deleted(struct c
     return count == 1 ? found : NULL;
 }
 
-/* Below skiff.version 9 only a later topic that is still kept shows that. */
+/* For a topic that was deleted before its cluster had skiff.version 9, only a later topic that is still kept shows that. */
 static bool was_name_reused(const struct delete_topics_response *list, const struct delete_topics_response_skiff_topics *topic)
 {
     for (const struct delete_topics_response_skiff_topics *later = topic + 1; later < list->skiff_topics + list->skiff_topics_count;
@@ -191,6 +191,5 @@ int verb_topic_deleted(int argc, char **argv)
         VERB_OPTIONS(tool),
     };
     tool.command = CLI_COMMAND_OF_VERB(VERBS, argv[0], options);
-    tool.command.is_lenient = true;
     return tool_run(&tool, argc, argv, run_deleted_verb);
 }

@@ -84,7 +84,6 @@ int verb_topic_apply(int argc, char **argv)
     };
     tool.command = (struct cli_command){.name = "topic apply",
                                         .arguments = "TOPIC [SETTING=VALUE]...",
-                                        .is_lenient = true,
                                         .usage = "Prints a line for each change, and nothing if there is none. It removes no setting.\n"
                                                  "If new settings delete records, it says how many, and asks on a terminal.\n",
                                         .example = "orders --partitions 6 retention.ms=7d",

@@ -7,7 +7,6 @@
 #include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
-#include "controller/metadata/setting_levels.h"
 #include "proto/codec_build.h"
 
 /* The settings of a topic while it is filled: the brokers take each batch as it is, and delete none. */
@@ -84,7 +83,6 @@ static const Skiff__Backup *open_backup(struct job *job)
 
 struct topic_to_restore {
     const Skiff__BackupTopic *saved;
-    uint32_t level;     /* the cluster's skiff.version, once it has refused a setting; otherwise 0 */
     bool is_tried;      /* the notes about it are printed */
     bool lacks_tiering; /* it was tiered, but the cluster has no object store */
     bool is_tiered;     /* in the end */
@@ -109,12 +107,6 @@ static bool is_setting_of_tiering(const char *name)
 /* The table may still belong to the topic that was saved, or this cluster may have no warehouse. */
 static bool is_setting_of_tables(const char *name) { return strncmp(name, "iceberg.", strlen("iceberg.")) == 0; }
 
-/* After the feature level was raised, a restore is the only way back to an older release. */
-static bool is_setting_too_new(const struct topic_to_restore *topic, const char *name)
-{
-    return topic->level > 0 && topic->level < topic_setting_level(slice_str(name)).level;
-}
-
 /* The topic as it shall be in the end. Has room for the filling settings. */
 static struct create_topics_request_topics plan_new_topic(struct job *job, const struct topic_to_restore *restored)
 {
@@ -129,7 +121,6 @@ static struct create_topics_request_topics plan_new_topic(struct job *job, const
     };
     for (size_t i = 0; i < saved->n_settings; i++)
         if (saved->settings[i]->is_own && !is_setting_of_tables(saved->settings[i]->name) &&
-            !is_setting_too_new(restored, saved->settings[i]->name) &&
             !(restored->lacks_tiering && is_setting_of_tiering(saved->settings[i]->name)))
             put_new_setting(&topic, slice_str(saved->settings[i]->name), slice_str(saved->settings[i]->value));
     for (size_t i = 0; i < options->setting_count; i++) {
@@ -359,32 +350,6 @@ static enum attempt step_check_brokers(struct job *job, void *)
     return ATTEMPT_DONE;
 }
 
-static enum attempt step_find_target_level(struct job *job, void *context)
-{
-    struct topic_to_restore *topic = context;
-    struct api_versions_response *answer;
-    enum kafka_error error = admin_api_versions(job->client, CLIENT_ANY_NODE, &answer);
-    if (error) return job_outcome(job, error);
-    CODEC_EACH (feature, answer, finalized_features)
-        if (slice_equal_str(feature->name, FEATURE_SKIFF)) topic->level = (uint32_t)feature->max_version_level;
-    return ATTEMPT_DONE;
-}
-
-/* An older release does not know a newer setting, and this release refuses it until the level is raised. */
-static bool try_topic_at_level(struct job *job, struct topic_to_restore *topic)
-{
-    if (job_run(job, step_try_topic, topic)) return true;
-    enum kafka_error error = client_error(job->client);
-    if ((error != KAFKA_INVALID_CONFIG && error != KAFKA_UNSUPPORTED_VERSION) || !job_run(job, step_find_target_level, topic)) return false;
-    for (size_t i = 0; i < topic->saved->n_settings; i++) {
-        const Skiff__BackupSetting *setting = topic->saved->settings[i];
-        if (setting->is_own && is_setting_too_new(topic, setting->name))
-            terminal_printf(stderr, "note: %s loses its setting %s=%s, since the cluster has only skiff.version %u\n", topic->saved->name,
-                            setting->name, job_printable(job, slice_str(setting->value)), topic->level);
-    }
-    return job_run(job, step_try_topic, topic);
-}
-
 static bool check_topic_target(struct job *job, struct topic_to_restore *topic)
 {
     for (size_t i = 0; !topic->is_tried && i < topic->saved->n_settings; i++) {
@@ -395,7 +360,7 @@ static bool check_topic_target(struct job *job, struct topic_to_restore *topic)
                             job_printable(job, slice_str(setting->value)));
     }
     if (!topic->is_tried && was_topic_tiered(topic->saved) && !job_run(job, step_try_tiering, topic)) return false;
-    return try_topic_at_level(job, topic) && (!needs_restore_flag(topic->saved) || job_run(job, step_check_brokers, NULL)) &&
+    return job_run(job, step_try_topic, topic) && (!needs_restore_flag(topic->saved) || job_run(job, step_check_brokers, NULL)) &&
            committed_check_free(job, topic->saved);
 }
 

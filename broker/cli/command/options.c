@@ -27,10 +27,7 @@ static bool has_kafka_dialect(const struct cli_command *command)
     return command->dialect == CLI_KAFKA || command->dialect == CLI_KAFKA_ARGPARSE;
 }
 
-static bool is_strict_verb(const struct cli_command *command)
-{
-    return command->dialect == CLI_SKIFF && command->arguments && !command->is_lenient;
-}
+static bool is_strict_verb(const struct cli_command *command) { return command->dialect == CLI_SKIFF && command->arguments; }
 
 /* "drain" of "node drain"; NULL for a command without a verb in its name. */
 static const char *verb_in_name(const struct cli_command *command)

@@ -83,7 +83,6 @@ struct cli_command {
     bool takes_words;    /* Kafka's dialects refuse words other than the verb without this */
     /* "TOPIC [SETTING=VALUE]...", or "" for none. The usage line, the allowed number of words and their completion follow from it. */
     const char *arguments;
-    bool is_lenient; /* With `arguments`, for verbs that old scripts call: "-name" is a word, and a repeated option replaces the first. */
     /* Set by cli_parse(). */
     char profile[PROFILE_NAME_MAX + 2];  /* the one whose file has become the value of --command-config; empty: none */
     const char *kafka_name;              /* "kafka-topics.sh"; NULL if it was started as `skiff NAME` */

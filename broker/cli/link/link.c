@@ -5,6 +5,7 @@
 #include "broker/cli/link/link_run_internal.h"
 #include "common/array.h"
 #include "common/mem.h"
+#include "controller/metadata/features.h"
 
 #define TIMEOUT_S       10
 #define LINK_CONNECT_MS 5000
@@ -92,6 +93,19 @@ static bool is_link_verb_confirmed(const struct link_run *run)
                                run->view.link->source, run->view.topic_count);
 }
 
+/* The verdicts rely on what a link stores only from this level on. A cluster of release 0.3.0 may still run below it. */
+static bool check_own_level(struct link_run *run)
+{
+    int32_t level = 0;
+    if (!link_find_skiff_level(run, &run->own, &level)) return false;
+    if (level <= 0 || level >= SKIFF_LEVEL_MIN) return true;
+    cli_note(run->command,
+             "this cluster has skiff.version %d, and this command needs %d: use the skiff of the cluster's release, or run `skiff cluster "
+             "upgrade`",
+             level, SKIFF_LEVEL_MIN);
+    return false;
+}
+
 static bool run_link_verb(struct link_run *run)
 {
     static const struct {
@@ -101,7 +115,7 @@ static bool run_link_verb(struct link_run *run)
                  {"pause", link_pause},   {"resume", link_resume},   {"resync", link_resync},     {"verify", link_verify},
                  {"delete", link_delete}, {"follow", link_follow}};
     run->selection.wants_moments = *run->selection.name && cli_has(run->command, "status");
-    if (!link_run_load(run)) return false;
+    if (!link_run_load(run) || !check_own_level(run)) return false;
     if (!*run->selection.name) return link_list(run);
     if (cli_has(run->command, "create")) return link_create(run);
     if (!run->view.link) return take_unknown_link(run);
@@ -214,7 +228,6 @@ int command_link(int argc, char **argv)
         CLI_OPTION_YES_FOR("failover follow resync delete"),
     };
     struct cli_command command = CLI_COMMAND_OF_VERB(LINK_VERBS, argv[0], options);
-    command.is_lenient = true;
     int status = CLI_OK;
     run.command = &command;
     if (cli_parse(&command, argc, argv, &status)) status = connect_and_run_link(&run, &lists[LINK_TOPICS].given, servers, config_path);

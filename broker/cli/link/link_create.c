@@ -1,6 +1,5 @@
 /* `skiff link create`. */
 #include "broker/cli/link/link_run_internal.h"
-#include "controller/metadata/features.h"
 
 #define CREATE_POLL_MS 50
 
@@ -63,15 +62,12 @@ bool link_create(struct link_run *run)
 {
     Skiff__LinkChange *change = link_run_new_change(run, LINK_CREATE);
     Skiff__Link *link = change->link = PB_NEW(run->arena, link);
-    int32_t own_level = 0, source_level = 0;
+    int32_t source_level = 0;
     size_t count = 0;
     link->name = change->name;
     PB_ADD(run->arena, link, groups, pb_lend("*"));
-    if (!link_find_skiff_level(run, &run->own, &own_level)) return false;
-    if (own_level < SKIFF_LEVEL_LINKS)
-        cli_note(run->command, "links need skiff.version %d: raise it with `skiff cluster upgrade`", SKIFF_LEVEL_LINKS);
     if (run->view.link) cli_note(run->command, "link %s exists already: `skiff link alter %s` changes it", link->name, link->name);
-    if (own_level < SKIFF_LEVEL_LINKS || run->view.link || !link_take_options(run, link)) return false;
+    if (run->view.link || !link_take_options(run, link)) return false;
     if (!link_reach_from_all_brokers(run, &run->source, link) || !link_find_skiff_level(run, &run->source, &source_level)) return false;
     link->is_skiff = source_level >= 0;
     if (!is_no_circle(run, link) || !link_plan(run, change, &count)) return false;

@@ -5,7 +5,6 @@
 #include "common/checked.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
 
 #define DESCRIBED_TOPICS_MAX  200 /* in one request */
 #define OFFSETS_LATEST_TIERED (-5)
@@ -61,15 +60,13 @@ bool link_facts_load(struct link_run *run, struct link_facts *facts, enum verdic
     struct verdict *verdict = &facts->verdict;
     struct link_selection whole = {.name = run->selection.name, .wants_moments = step == STEP_FAILOVER};
     whole.wants_last_failover = whole.wants_moments && link_run_has_ended(run);
-    int32_t level = 0;
     verdict_deinit(verdict);
     /* The metadata comes second, so that it has each topic of the view. */
     if (!link_view_load(&facts->view, &run->own, &whole) || !link_cluster_load(&run->own))
         return link_run_fail(run, "the status is unknown");
     if (!facts->view.link) cli_note(run->command, "link %s is not there any more", whole.name);
-    if (!facts->view.link || !link_find_skiff_level(run, &run->own, &level)) return false;
+    if (!facts->view.link) return false;
     verdict_init(verdict, run->arena, step, facts->view.link, env_random64(client_env(run->client)));
-    verdict->knows_origins = level >= SKIFF_LEVEL_STANDBY;
     verdict->exact_moment = facts->view.exact_moment;
     verdict->later_moment = facts->view.later_moment;
     LINKED_EACH (topic, &facts->view) take_own_topic(run, verdict, topic);
@@ -272,8 +269,7 @@ static void take_stored_settings(const struct verdict *verdict, struct verdict_t
 {
     const Skiff__LinkedTopic *linked = topic->linked;
     for (const struct setting *known = topic_config_table; known < topic_config_table + TOPIC_CONFIG_COUNT; known++)
-        if (is_compared_setting(known->name) &&
-            (verdict->knows_origins || link_setting_find(linked->settings, linked->n_settings, known->name)))
+        if (is_compared_setting(known->name))
             PB_ADD(verdict->arena, topic, source_settings,
                    new_link_setting(verdict->arena, known->name, link_source_setting(linked, known->name)));
 }

@@ -132,7 +132,7 @@ static bool keep_earlier_facts(struct link_facts *facts, const struct link_facts
         topic->is_in_step = before ? before->is_in_step : topic->is_selected;
         topic->was_own = before && before->was_own;
         if (!before) continue;
-        if (topic->is_in_step && !before->was_own && topic->ended_earlier && verdict->knows_origins) return false;
+        if (topic->is_in_step && !before->was_own && topic->ended_earlier) return false;
         topic->fate = before->fate;
         for (int32_t i = 0; i < min_i32(topic->count, before->count); i++) {
             topic->logs[i].source_end = before->logs[i].source_end;
@@ -433,7 +433,7 @@ static bool names_only_deleted_topics(const struct link_run *run, const struct v
 {
     VERDICT_EACH(topic, verdict)
     if (topic->is_selected && topic->fate == TOPIC_COPIED) return false;
-    return run->selection.pattern_count > 0 && verdict->knows_origins;
+    return run->selection.pattern_count > 0;
 }
 
 static bool set_groups_after_failover(struct link_run *run, struct link_facts *facts, const struct link_facts *earlier)
@@ -460,7 +460,7 @@ static bool fail_over(struct link_run *run, struct link_facts *earlier, struct l
     if (!is_exact && !await_earlier_cuts(run)) return false;
     if (!(is_exact ? cut_at_exact_moment(run, earlier) : load_failover_facts(run, earlier))) return false;
     Skiff__LinkChange *change = link_run_new_change(run, LINK_END);
-    change->is_failover = earlier->verdict.knows_origins;
+    change->is_failover = true;
     change->frees_names = names_only_deleted_topics(run, &earlier->verdict);
     if (!link_run_change_as_seen(run, change)) return false;
     bool is_writable = link_await_writable(run);

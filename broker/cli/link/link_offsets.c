@@ -30,18 +30,16 @@ static struct verdict_offset *open_group_offset(const struct offsets_reading *r,
 /* Returns the error, unless it leaves only this group unknown. */
 static enum kafka_error judge_group_error(const struct offsets_reading *r, struct verdict_group *group, enum kafka_error error)
 {
-    bool is_not_relayed = group->is_share && r->cluster->via && error == KAFKA_INVALID_REQUEST; /* by an older broker */
     if (error == KAFKA_GROUP_ID_NOT_FOUND) return KAFKA_NONE;
-    if (error != KAFKA_GROUP_AUTHORIZATION_FAILED && !is_not_relayed) return client_judge(r->cluster->client, error, SLICE_NULL);
+    if (error != KAFKA_GROUP_AUTHORIZATION_FAILED) return client_judge(r->cluster->client, error, SLICE_NULL);
     /* A promotion would rely on the copies of its offsets, however old they are. */
-    bool is_loss = r->is_source && !is_not_relayed && group->n_readers > 0 && r->verdict->step <= STEP_PROMOTION;
+    bool is_loss = r->is_source && group->n_readers > 0 && r->verdict->step <= STEP_PROMOTION;
     if (r->is_source)
         group->is_source_known = false;
     else
         group->is_hidden = true;
-    const char *text = ARENA_TEXT(r->verdict->arena, "group %.*s%s: %s%s", SLICE_ARG(group->name), r->is_source ? " at the source" : "",
-                                  is_not_relayed ? "a broker here is too old to ask about share groups" : "the login lacks Describe on it",
-                                  is_loss ? ", so its offsets here may be wrong" : "");
+    const char *text = ARENA_TEXT(r->verdict->arena, "group %.*s%s: the login lacks Describe on it%s", SLICE_ARG(group->name),
+                                  r->is_source ? " at the source" : "", is_loss ? ", so its offsets here may be wrong" : "");
     verdict_add_difference(
         r->verdict, (struct difference){DIFFERENCE_UNKNOWN_OFFSETS, is_loss, .partition = VERDICT_NONE, .group = group, .name = text});
     return KAFKA_NONE;
@@ -278,7 +276,7 @@ static void fill_planned_commits(const struct verdict *verdict, const struct ver
     *shares = (struct alter_share_group_offsets_request){.group_id = group->name};
     CODEC_INIT(offset_commit_request, commit);
     commit->group_id = group->name;
-    commit->skiff_origin = verdict->knows_origins ? OFFSET_FOR_LINK : OFFSET_FROM_CONSUMER;
+    commit->skiff_origin = OFFSET_FOR_LINK;
     for (size_t r = 0; r < group->n_readers; r++) {
         const struct verdict_reader *reader = group->readers[r];
         struct slice topic = slice_str(reader->key.topic->name);

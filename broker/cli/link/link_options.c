@@ -5,7 +5,6 @@
 #include "common/config/topic_config.h"
 #include "common/limits.h"
 #include "common/str.h"
-#include "controller/metadata/features.h"
 
 #include <unistd.h>
 
@@ -129,12 +128,7 @@ bool link_take_options(struct link_run *run, Skiff__Link *link)
     if (cli_count(run->command, "--acls --no-acls")) link->copies_acls = cli_has(run->command, "--acls");
     if (cli_count(run->command, "--quotas --no-quotas")) link->copies_quotas = cli_has(run->command, "--quotas");
     if (cli_count(run->command, "--follow-start --no-follow-start")) link->follows_start = cli_has(run->command, "--follow-start");
-    if (!take_link_lists(run, link) || !link_take_source_options(run, link)) return false;
-    int32_t level = SKIFF_LEVEL_STANDBY;
-    if (link->n_excluded_groups > 0 && !link_find_skiff_level(run, &run->own, &level)) return false;
-    if (level < SKIFF_LEVEL_STANDBY)
-        cli_note(run->command, "excluded groups need skiff.version %d: raise it with `skiff cluster upgrade`", SKIFF_LEVEL_STANDBY);
-    return level >= SKIFF_LEVEL_STANDBY;
+    return take_link_lists(run, link) && link_take_source_options(run, link);
 }
 
 /* ---- back into words ---- */

@@ -208,14 +208,13 @@ static bool judge_as_planned(struct promotion *p)
     return true;
 }
 
-/* A retention that was just raised at the source must reach the copy before the link ends, or the old one goes on deleting records.
- * Below SKIFF_LEVEL_STANDBY the link does not store which values it has seen, so further waits would tell nothing. */
+/* A retention that was just raised at the source must reach the copy before the link ends, or the old one goes on deleting records. */
 static bool judge_beforehand(struct promotion *p)
 {
     if (!judge_as_planned(p)) return false;
     if (cli_has(p->run->command, "--dry-run")) return true;
     const struct verdict *verdict = &p->facts.verdict;
-    for (int left = verdict->knows_origins ? SETTINGS_WAITS_MAX : 1; left > 0 && verdict_may_have_new_settings(verdict); left--) {
+    for (int left = SETTINGS_WAITS_MAX; left > 0 && verdict_may_have_new_settings(verdict); left--) {
         link_run_sleep_until(p->run, p->judged_us + SETTINGS_WAIT_US);
         if (!judge_as_planned(p)) return false;
     }
@@ -368,14 +367,12 @@ static bool is_only_behind(const struct link_view *view, const struct link_view 
     return true;
 }
 
-/* Some problems let the link copy group offsets all the same, which a round that has ended since `began_us` shows. Below
- * SKIFF_LEVEL_STANDBY the offsets also wait for a backlog and for topics that are not selected, but a promotion would get past those. */
+/* Some problems let the link copy group offsets all the same, which a round that has ended since `began_us` shows. */
 static bool are_offsets_held_up(const struct promotion *p, int64_t began_us)
 {
     const struct link_run *run = p->run;
     const Skiff__LinkSyncStatus *sync = run->view.sync;
     if (!sync || sync->n_problems == 0 || !link_view_copies_any(&run->view)) return false;
-    if (!p->facts.verdict.knows_origins && (run->selection.pattern_count > 0 || link_view_lag(&run->view).records != 0)) return false;
     return sync->offsets_age_ms < 0 || sync->offsets_age_ms * 1000 > client_now_us(run->client) - began_us;
 }
 
@@ -522,7 +519,7 @@ static bool promote_link(struct promotion *p)
     if (!run->view.link->is_skiff)
         link_print(run, "a way back by MirrorMaker must begin at the offsets that `skiff link promote %s%s --dry-run` prints from now on",
                    run->selection.name, link_run_topic_options(run));
-    if (p->facts.verdict.knows_origins && verdict_may_have_new_settings(&p->facts.verdict))
+    if (verdict_may_have_new_settings(&p->facts.verdict))
         cli_note(run->command,
                  "the link has not copied the newest topic settings above. Set them here now: a shorter retention deletes records");
     if (has_ended)

@@ -223,12 +223,12 @@ bool link_resync(struct link_run *run)
                      "the link has not checked each partition with the source yet. If one gets stuck, run this command again");
         return !is_stuck;
     }
-    bool is_done = !has_change || carry_out_resync(run, &facts, change), is_guarded = facts.verdict.knows_origins;
+    bool is_done = !has_change || carry_out_resync(run, &facts, change);
     verdict_deinit(&facts.verdict);
     if (is_done && is_other_cluster) print_source_change(run, old_id, change);
     if (is_done && is_dry)
         link_print(run, "dry run: nothing was changed");
     else if (is_done && change->n_topics > 0)
-        link_print(run, is_guarded ? "resyncing" : "resyncing. Below skiff.version 9, a failover can skip input until that is done");
+        link_print(run, "resyncing");
     return is_done && (left.count == 0 || link_run_refuse(run, "these topics cannot be resynced", &left));
 }

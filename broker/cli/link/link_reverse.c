@@ -241,8 +241,7 @@ static void hand_over_acls(struct link_run *run, const struct link_view *view, c
     acl_set_deinit(&theirs);
 }
 
-static bool turn_link(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct verdict *verdict,
-                      int32_t their_level)
+static bool turn_link(struct link_run *run, const struct link_view *theirs, Skiff__LinkChange *change, struct verdict *verdict)
 {
     struct link_lines losses = {0};
     if (!link_run_load_source(run) || !plan_reversal(run, theirs, change, &losses) || !judge_reversal(run, theirs, change, verdict))
@@ -258,7 +257,7 @@ static bool turn_link(struct link_run *run, const struct link_view *theirs, Skif
             "To allow that, run `skiff link alter %s --follow-start` there",
             change->name);
     }
-    if (change->link->copies_acls && their_level >= SKIFF_LEVEL_LINK_ACLS) hand_over_acls(run, theirs, verdict, change);
+    if (change->link->copies_acls) hand_over_acls(run, theirs, verdict, change);
     if (cli_has(run->command, "--dry-run")) {
         link_print(run, "dry run: nothing was changed");
         return true;
@@ -280,9 +279,9 @@ bool link_reverse(struct link_run *run)
     struct verdict verdict;
     int32_t level = -1;
     if (run->view.link->is_skiff && (!link_run_load_source(run) || !link_find_skiff_level(run, &run->source, &level))) return false;
-    if (level < SKIFF_LEVEL_LINKS) {
+    if (level < SKIFF_LEVEL_MIN) {
         cli_note(run->command, "only Skiff with skiff.version %d can follow. The way back to Kafka is `skiff export-kafka`, or MirrorMaker",
-                 SKIFF_LEVEL_LINKS);
+                 SKIFF_LEVEL_MIN);
         return false;
     }
     if (!link_view_load(&theirs, &run->source, &run->selection)) return link_run_fail(run, "the other cluster does not show its links");
@@ -292,13 +291,6 @@ bool link_reverse(struct link_run *run)
         return false;
     }
     change->link = reversed_link(run, theirs.link);
-    if (change->link->n_excluded_groups > 0 && level < SKIFF_LEVEL_STANDBY) {
-        cli_note(run->command,
-                 NOT_REVERSED ": excluded groups need skiff.version %d, and the other cluster has %d. Upgrade that cluster, or "
-                              "remove them with `skiff link alter %s --remove-excluded-group PATTERN`",
-                 SKIFF_LEVEL_STANDBY, level, change->name);
-        return false;
-    }
     change->link->cluster_id = arena_text(run->arena, run->own.view.metadata->cluster_id);
     bool can_follow = link_take_source_options(run, change->link) && link_reach_from_all_brokers(run, &back, change->link);
     link_cluster_deinit(&back);
@@ -306,8 +298,7 @@ bool link_reverse(struct link_run *run)
     if (!link_run_has_ended(run) && !(plan_reversal(run, &theirs, change, &losses) && may_set_aside(run, &losses))) return false;
     if (!link_promote(run)) return false;
     verdict_init(&verdict, run->arena, STEP_REVERSAL, change->link, env_random64(client_env(run->client)));
-    verdict.knows_origins = level >= SKIFF_LEVEL_STANDBY;
-    bool is_done = turn_link(run, &theirs, change, &verdict, level);
+    bool is_done = turn_link(run, &theirs, change, &verdict);
     verdict_deinit(&verdict);
     return is_done;
 }

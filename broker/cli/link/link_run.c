@@ -187,9 +187,7 @@ bool link_run_change(struct link_run *run, struct link_cluster *cluster, const S
 
 bool link_run_change_as_seen(struct link_run *run, Skiff__LinkChange *change)
 {
-    int32_t level = 0;
-    if (!link_find_skiff_level(run, &run->own, &level)) return false;
-    if (level >= SKIFF_LEVEL_STANDBY && run->view.ahead) {
+    if (run->view.ahead) {
         change->ahead = PB_NEW(run->arena, link_ahead);
         change->ahead->generation = run->view.generation;
     }

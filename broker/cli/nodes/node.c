@@ -80,7 +80,6 @@ int command_node(int argc, char **argv)
         CLI_OPTION_YES_FOR("remove replace"),
     };
     struct cli_command command = CLI_COMMAND_OF_VERB(NODE_VERBS, argv[0], options);
-    command.is_lenient = true;
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &job.bootstrap)) return CLI_FAILED;

@@ -9,17 +9,6 @@
 
 static bool takes_replicas(const struct view_node *node) { return node->is_broker && !node->is_drained && !node->is_cordoned; }
 
-static struct slice check_node_releases(const struct cluster_view *view)
-{
-    for (size_t i = 0; i < view->node_count; i++)
-        if (slice_equal_str(view->nodes[i].version, VIEW_FIRST_RELEASE))
-            return arena_printf(client_arena(view->client),
-                                "node %d runs release " VIEW_FIRST_RELEASE
-                                ", which can neither drain a broker nor throttle that: upgrade it first",
-                                view->nodes[i].id);
-    return SLICE_NULL;
-}
-
 static struct slice check_receivers(const struct cluster_view *view, const struct node_job *job)
 {
     struct arena *arena = client_arena(view->client);
@@ -68,9 +57,8 @@ struct slice node_check_job(const struct cluster_view *view, const struct node_j
     if (job->action == NODE_UNDRAIN) return SLICE_NULL;
     if (job->action == NODE_REFILL && node->is_drained)
         return arena_printf(arena, "broker %d is drained and is not refilled: run skiff node undrain %d first", job->id, job->id);
-    if (job->action == NODE_REFILL) return job->throttle ? check_node_releases(view) : SLICE_NULL;
-    struct slice refusal = check_node_releases(view);
-    if (!refusal.n) refusal = check_receivers(view, job);
+    if (job->action == NODE_REFILL) return SLICE_NULL;
+    struct slice refusal = check_receivers(view, job);
     if (!refusal.n && job->action == NODE_REMOVE) refusal = node_check_quorum(view, node);
     return refusal;
 }

@@ -297,15 +297,6 @@ bool view_load_min_isr(struct cluster_view *view)
     return true;
 }
 
-/* Null if the node is not Skiff's. */
-static struct slice view_version_of(const struct api_versions_response *response)
-{
-    if (!slice_is_null(response->skiff_version)) return response->skiff_version;
-    for (int32_t i = 0; i < response->supported_features_count; i++)
-        if (slice_equal_str(response->supported_features[i].name, "skiff.version")) return SLICE_LITERAL(VIEW_FIRST_RELEASE);
-    return SLICE_NULL;
-}
-
 /* The client may know a better address for a broker than the advertised one. */
 static const struct api_versions_response *ask_node_facts(struct client *client, const struct view_node *node)
 {
@@ -321,7 +312,7 @@ void view_load_versions(struct cluster_view *view)
         bool was_silent = node->is_broker && !node->has_answered;
         if (!node->is_up || was_silent || slice_is_null(node->host)) continue;
         node->facts = ask_node_facts(view->client, node);
-        if (node->facts) node->version = view_version_of(node->facts);
+        if (node->facts) node->version = node->facts->skiff_version;
         struct slice roles = node->is_voter ? SLICE_NULL : ask_broker_setting(view, node->id, "process.roles"), role;
         while (str_split(&roles, ',', &role)) node->is_controller |= slice_equal_str(str_trim(role), "controller");
     }

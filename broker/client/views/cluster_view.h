@@ -9,8 +9,6 @@
 
 #define VIEW_UNKNOWN (-1)
 #define VIEW_DENIED_TEXT "this user may not Describe the cluster"
-/* The only release that does not tell its version. */
-#define VIEW_FIRST_RELEASE "0.1.0"
 
 /* A registered broker, a voter, or an id that partitions or drained.brokers still name. */
 struct view_node {

@@ -5,7 +5,6 @@
 #include "common/assert.h"
 #include "common/backoff.h"
 #include "common/checked.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 
 #define PAUSE_US        ((struct backoff){2000, 200000})
@@ -108,9 +107,7 @@ static void try_state_call(struct state_call *call)
     env_timer_set(shell->env, &call->timer, call->deadline_us);
     if (!has_topic && !call->is_relayed) caller->create_topic(caller->user, SLICE_LITERAL(SHARE_STATE_TOPIC));
     bool is_here = is_leader || (has_topic && call->is_relayed);
-    if (!is_here && image_feature_level(shell->image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) call->request.created_ms = 0;
-    if (call->is_current && image_feature_level(shell->image, FEATURE_SKIFF) >= SKIFF_LEVEL_ORDER_STAMPS)
-        call->request.stamp = (struct order_stamp){shell->image->index, env_now_us(shell->env), shell->node_id};
+    if (call->is_current) call->request.stamp = (struct order_stamp){shell->image->index, env_now_us(shell->env), shell->node_id};
     if (is_here)
         state_coordinator_send(caller->coordinator, call->route.partition, &call->here);
     else if (!state_wire_send(caller->calls.peers, &call->route.remote, call->route.broker_id, &call->request))

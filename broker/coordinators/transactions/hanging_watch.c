@@ -6,7 +6,6 @@
 #include "common/mem.h"
 #include "common/metrics.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -195,8 +194,7 @@ static void begin_watch_round(struct env_timer *timer, int64_t now_us)
 {
     struct hanging_watch *watch = CONTAINER_OF(timer, struct hanging_watch, next_round);
     review_suspects(watch);
-    if (image_feature_level(watch->image, FEATURE_SKIFF) >= SKIFF_LEVEL_TRANSACTIONS)
-        replica_manager_each_open_txn(watch->replicas, note_suspect, watch);
+    replica_manager_each_open_txn(watch->replicas, note_suspect, watch);
     if (map_count(&watch->suspects) > 0) search_suspects(watch);
     if (!watch->search) end_watch_round(watch, now_us);
 }

@@ -251,19 +251,10 @@ const struct image_partition *txn_find_partition(const struct image *image, stru
     return found && partition >= 0 && partition < found->partition_count ? &found->partitions[partition] : NULL;
 }
 
-bool txn_coordinator_is_enabled(const struct txn_coordinator *c)
-{
-    return image_feature_level(c->shell.image, FEATURE_SKIFF) >= SKIFF_LEVEL_TRANSACTIONS;
-}
-
 static struct office *find_txn_office(const struct txn_coordinator *c, struct slice transactional_id, enum kafka_error *error)
 {
-    if (transactional_id.n == 0 || transactional_id.n > INT16_MAX)
-        *error = KAFKA_INVALID_REQUEST;
-    else if (!txn_coordinator_is_enabled(c))
-        *error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED; /* as FindCoordinator answers */
-    else
-        return shell_office_of(&c->shell, transactional_id, error);
+    if (transactional_id.n > 0 && transactional_id.n <= INT16_MAX) return shell_office_of(&c->shell, transactional_id, error);
+    *error = KAFKA_INVALID_REQUEST;
     return NULL;
 }
 

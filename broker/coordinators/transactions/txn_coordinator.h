@@ -31,8 +31,6 @@ void txn_coordinator_stop(struct txn_coordinator *coordinator, int64_t now_us);
 /* To be called after txn_coordinator_stop(), when the replica manager and the groups are gone. */
 void txn_coordinator_destroy(struct txn_coordinator *coordinator);
 
-/* Whether skiff.version allows transactions. */
-bool txn_coordinator_is_enabled(const struct txn_coordinator *coordinator);
 /* Sends the request to the id's shard. Errors such as NOT_COORDINATOR come as answers, too. UNKNOWN_TOPIC_OR_PARTITION: the partitions
  * with is_missing do not exist, and nothing was done. */
 void txn_coordinator_send(struct txn_coordinator *coordinator, struct txn_call *call);

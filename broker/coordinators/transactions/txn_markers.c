@@ -7,7 +7,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 #include "controller/metadata/image_deleted.h"
 
 #define MARKERS_VERSION   2
@@ -191,7 +190,6 @@ static struct write_txn_markers_request_markers describe_marker_job(const struct
 
 static void add_marker_topic_ids(const struct image *image, struct write_txn_markers_request_markers *marker, struct arena *arena)
 {
-    if (image_feature_level(image, FEATURE_SKIFF) < SKIFF_LEVEL_SAFE_DELETION) return;
     marker->skiff_topic_ids = arena_calloc(arena, (size_t)marker->topics_count, sizeof *marker->skiff_topic_ids);
     marker->skiff_topic_ids_count = marker->topics_count;
     for (int32_t t = 0; t < marker->topics_count; t++) marker->skiff_topic_ids[t] = image_topic_by_name(image, marker->topics[t].name)->id;

@@ -138,13 +138,12 @@ void txn_verify_start(struct txn_coordinator *c, struct txn_verify *verify)
     arena_init(&question->arena, SIZE_MAX);
     question->here = (struct txn_call){.request = copy_verification(verify, &question->arena), .done = on_verified_here};
     bool is_refused_here = verify->transactional_id.n == 0 || c->shell.is_stopped;
-    bool is_enabled = txn_coordinator_is_enabled(c);
     coordinator_call_start(&c->verifier.calls, &question->route);
     bool is_here = coordinator_call_route(&question->route, java_string_hash(verify->transactional_id));
-    question->route.is_pinned = is_refused_here || (is_enabled && is_here);
+    question->route.is_pinned = is_refused_here || is_here;
     if (question->route.is_pinned)
         txn_coordinator_send(c, &question->here);
-    else if (!is_enabled || !verify_elsewhere(question))
+    else if (!verify_elsewhere(question))
         deliver_in_next_turn(&question->route);
 }
 

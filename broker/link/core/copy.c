@@ -31,9 +31,8 @@ bool copy_allows_epoch(struct copy *copy, int32_t source_epoch)
 
 /* ---- what the controller stores ---- */
 
-void copy_take_stored(struct copy *copy, const Skiff__LinkedPartition *stored, bool stores_losses)
+void copy_take_stored(struct copy *copy, const Skiff__LinkedPartition *stored)
 {
-    copy->stores_losses = stores_losses;
     copy->gap_start = stored ? stored->gap_start : 0;
     copy->gap_end = stored ? stored->gap_end : 0;
     copy->unsure_end = stored ? stored->unsure_end : 0;
@@ -102,8 +101,6 @@ void copy_take_range(struct copy *copy, struct source_range range)
     copy->overtaken_at = 0;
     if (range.log_end < copy->end)
         find_copy_fault(copy, LINK_DIVERGED, range.log_end);
-    else if (is_overtaken && !copy->stores_losses)
-        find_copy_fault(copy, LINK_OVERTAKEN, range.start);
     else if (is_overtaken && copy->has_newer_epoch) /* no batch is left to compare, and the epochs show another history */
         find_copy_fault(copy, LINK_DIVERGED, copy->has_last ? copy->last.base_offset : 0);
     else if (copy->end > 0 && copy->end == copy->gap_end)
@@ -121,7 +118,7 @@ static void doubt_compacted_history(struct copy *copy, const struct record_batch
     bool is_gone = first->base_offset >= copy->end || first->count == 0;
     bool is_unrecognizable = first->count < copy->last.count && first->producer_id < 0; /* it has no sequence number to go by */
     bool is_doubtful = copy->last.count > 0 && (is_gone || is_unrecognizable) && copy->source_end > copy->end;
-    if (!is_doubtful || copy->fault || !copy->stores_losses || copy->end < copy->unsure_end) return;
+    if (!is_doubtful || copy->fault || copy->end < copy->unsure_end) return;
     copy->wanted_unsure_end = copy->end + 1; /* so no comparison clears it while that batch is the last one, which would raise it again */
     copy->doubts_history = true;
 }
@@ -153,7 +150,7 @@ static void find_gap_end(struct copy *copy, const struct record_batch *first)
 static bool may_have_missed_tombstones(const struct copy *copy, const struct record_batch *batch, int64_t now_us)
 {
     if (record_batch_next_offset(batch) <= copy->unsure_end) return false;
-    bool was_behind = (now_us - copy->caught_up_us) / 1000 > copy->delete_retention_ms || (copy->doubts_time && copy->stores_losses);
+    bool was_behind = (now_us - copy->caught_up_us) / 1000 > copy->delete_retention_ms || copy->doubts_time;
     return copy->last_epoch >= 0 && was_behind && !MUTANT("link_misses_tombstones");
 }
 
@@ -170,10 +167,8 @@ static int32_t take_irregular(struct copy *copy, const struct record_batch *batc
     bool is_unsure = may_have_missed_tombstones(copy, batch, now_us);
     if (batch->base_offset < copy->end && batch->count > 0)
         find_copy_fault(copy, LINK_DIVERGED, batch->base_offset);
-    else if (is_unsure && copy->stores_losses)
-        copy->wanted_unsure_end = max_i64(copy->source_end, record_batch_next_offset(batch));
     else if (is_unsure)
-        find_copy_fault(copy, LINK_MISSED_TOMBSTONES, copy->end);
+        copy->wanted_unsure_end = max_i64(copy->source_end, record_batch_next_offset(batch));
     return copy_is_halted(copy) ? 0 : (int32_t)min_i64(record_batch_next_offset(batch) - copy->end, GAP_SPAN_MAX);
 }
 

@@ -18,7 +18,6 @@ struct copy {
     int64_t caught_up_us; /* the copy has all tombstones that the source had at this time, for the keys that it has */
     bool doubts_time;     /* that was guessed from a time in the future, so it may have been long ago */
     /* And these with copy_take_stored(). */
-    bool stores_losses; /* skiff.version allows the next three, so the copy goes on where it would otherwise be stuck */
     int64_t gap_start, gap_end, unsure_end;
 
     bool is_verified; /* on this connection, with this leader of the source */
@@ -44,7 +43,7 @@ static inline bool copy_is_halted(const struct copy *copy)
  */
 static inline bool copy_is_in_gap(const struct copy *copy) { return copy->gap_start <= copy->end && copy->end < copy->gap_end; }
 /* Takes what the controller has stored, which may be NULL. */
-void copy_take_stored(struct copy *copy, const Skiff__LinkedPartition *stored, bool stores_losses);
+void copy_take_stored(struct copy *copy, const Skiff__LinkedPartition *stored);
 /* Each open transaction needs an offset of the wanted gap for its abort marker. Without that room the copy is stuck. */
 void copy_check_gap_room(struct copy *copy, int64_t open_transactions);
 /* The offsets that the next empty batch in the gap takes. */

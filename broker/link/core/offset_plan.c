@@ -135,10 +135,7 @@ struct offset_place {
     bool is_running;   /* it has members here, and none of its offsets in the topic is a copy */
 };
 
-static bool is_consumers_own(const struct offset_place *at, const struct verdict_offset *offset)
-{
-    return offset->before != VERDICT_NONE && !offset->is_copied && at->verdict->knows_origins;
-}
+static bool is_consumers_own(const struct verdict_offset *offset) { return offset->before != VERDICT_NONE && !offset->is_copied; }
 
 static int64_t offset_after_last_copy(const struct offset_place *at, const struct verdict_offset *offset)
 {
@@ -240,10 +237,10 @@ static void plan_offset(const struct offset_place *at, struct verdict_offset *of
     if (step == STEP_FAILOVER) offset->after = offset_after_failover(at, offset);
     if (step > STEP_FAILOVER) offset->after = offset_after_cut(at, offset);
     ASSERT_IMPLIES(step > STEP_FAILOVER, offset->after <= offset->before);
-    ASSERT_IMPLIES(step < STEP_FAILOVER && is_consumers_own(at, offset), offset->after >= offset->before);
+    ASSERT_IMPLIES(step < STEP_FAILOVER && is_consumers_own(offset), offset->after >= offset->before);
     offset->needs_deletion = is_left_by_drill(at, offset);
     /* The link would never lower an offset that a consumer has committed. */
-    bool is_handed_over = step >= STEP_FOLLOW && at->is_linked && !at->reader->key.group->is_share && is_consumers_own(at, offset);
+    bool is_handed_over = step >= STEP_FOLLOW && at->is_linked && !at->reader->key.group->is_share && is_consumers_own(offset);
     offset->needs_commit = step >= STEP_FAILOVER && offset->after != VERDICT_NONE &&
                            (offset->after != offset->before || is_handed_over || has_void_acknowledgements(at));
 }

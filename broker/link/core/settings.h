@@ -51,7 +51,7 @@ void link_trim_source_settings(Skiff__LinkTopicChange *change);
 bool link_follows_start(const Skiff__Link *link, struct slice topic);
 
 /* The value that was in effect for the source's topic when the link last looked. `name` is that of a topic setting. It never returns
- * NULL: below skiff.version 9, or if the source does not show its settings, it is the copied value, or else Kafka's default. */
+ * NULL: if the link has not seen the settings of the source, it is the copied value, or else Kafka's default. */
 const char *link_source_setting(const Skiff__LinkedTopic *linked, const char *name);
 
 #endif

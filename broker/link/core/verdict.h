@@ -146,7 +146,6 @@ struct verdict {
     struct arena *arena;
     enum verdict_step step;
     const Skiff__Link *link;
-    bool knows_origins;   /* offsets here say whether the link has copied them */
     bool is_source_known; /* it was asked just now */
     bool keeps_offsets, is_exact;
     bool is_ahead;

@@ -46,8 +46,7 @@ static bool read_offer(struct rest_call *call, struct offer *offer)
                            shape_advice(misfit));
     if (!read_offered_numbers(call, offer) || !rest_pin_references(call, offer->given)) return false;
     offer->normalizes = !offer->is_import && (rest_flag(call, "normalize") || json_is_true(doc_get(offer->config, "normalize")));
-    if (offer->normalizes && !call->request->may_have_old_nodes) /* they find references only in the client's order */
-        doc_put(offer->given, "references", rest_sort_references(call, doc_get(offer->given, "references")));
+    if (offer->normalizes) doc_put(offer->given, "references", rest_sort_references(call, doc_get(offer->given, "references")));
     if (doc_get(offer->given, "schema")) return true;
     if (!latest_body(offer) || (!doc_get(offer->given, "metadata") && !doc_get(offer->given, "ruleSet")))
         return rest_refuse(call, REGISTRY_INVALID_SCHEMA, "Invalid schema: it is empty.");

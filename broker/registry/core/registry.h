@@ -53,7 +53,6 @@ struct registry_request {
     const char *content_type; /* NULL: none */
     struct slice body;
     bool takes_new_members;      /* the client ignores members that it does not know: it has sent Confluent-Accept-Unknown-Properties */
-    bool may_have_old_nodes;     /* skiff.version is below 8 */
     const struct access *access; /* NULL: it may do everything */
     const char *cluster_id;
     size_t catalog_bytes_max;

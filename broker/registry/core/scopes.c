@@ -76,12 +76,7 @@ static bool check_config_is_served(struct rest_call *call)
         return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry does not evaluate rules: leave validateRules out.");
     if (slice_str(doc_text(call->body, "aliasForDeks")).n > 0)
         return rest_refuse(call, REGISTRY_NOT_PERMITTED, "This registry keeps no keys for encrypted fields: leave aliasForDeks out.");
-    bool is_new = is_lenient || doc_loose_flag(call->body, "validateFields") == doc_flag(true) ||
-                  doc_loose_flag(call->body, "validateNewSchemas") == doc_flag(false);
-    return !is_new || !call->request->may_have_old_nodes ||
-           rest_refuse(call, REGISTRY_NOT_PERMITTED,
-                       "compatibilityPolicy, validateFields and validateNewSchemas need skiff.version 8: upgrade all nodes, then run "
-                       "`skiff features upgrade`.");
+    return true;
 }
 
 static bool check_new_config(struct rest_call *call, const json_t *config, const char *misfit)

@@ -5,7 +5,6 @@
 #include "common/checked.h"
 #include "common/mutant.h"
 #include "controller/metadata/cordon.h"
-#include "controller/metadata/features.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/net/dialer.h"
@@ -151,14 +150,6 @@ void schemas_topic_on_image(struct schemas_topic *topic)
 }
 
 /* ---- appending ---- */
-
-const char *schemas_topic_check_append(const struct schemas_topic *topic)
-{
-    /* An older leader would ignore the condition of an append. */
-    if (image_feature_level(topic->image, FEATURE_SKIFF) < SKIFF_LEVEL_QUEUES)
-        return "Changes of schemas need skiff.version 7: upgrade all nodes, then run `skiff features upgrade`.";
-    return schemas_topic_check_policy(topic);
-}
 
 const char *schemas_topic_check_policy(const struct schemas_topic *topic)
 {

@@ -87,8 +87,6 @@ void schemas_topic_sync(struct schemas_topic *topic);
 /* To be called after each change of the image. */
 void schemas_topic_on_image(struct schemas_topic *topic);
 
-/* Why nothing may be appended now, or NULL. */
-const char *schemas_topic_check_append(const struct schemas_topic *topic);
 /* NULL, or a sentence that says that retention would delete schemas. */
 const char *schemas_topic_check_policy(const struct schemas_topic *topic);
 /* Appends a batch that was decided from the catalog as it is now. One at a time. Takes a reference of its own. */

@@ -14,7 +14,7 @@
  *      incarnation of the broker, and if it names our leader epoch (Q-MATCH).
  *  P7  A follower fetches only when its appends and truncations are durable (Q-TRUNC).
  *  P8  While the committed or the proposed leader_acks is OFF, every member of the maximal ISR holds all that this leader has
- *      acknowledged, if the cluster has LEADER_ACKS_WITH_CONSENT (Q-ACKS1).
+ *      acknowledged (Q-ACKS1).
  *  P9  Every member of the ISR and the ELR has flushed each committed record that is part of a transaction, or was committed under another
  *      rule than FLUSH_OS by nodes that flush. A leader proposes to end FLUSH_PENDING only when they have flushed all (Q-POLICY).
  *
@@ -116,8 +116,7 @@ static isr_set successors(const struct partition *p)
 /* A leader without new metadata cannot change its ISR, and would not hear of a successor. */
 static bool is_stuck_leader(const struct partition *p)
 {
-    return p->settings->metadata_lag >= METADATA_LATE && p->acks_rule == LEADER_ACKS_WITH_CONSENT && p->role == PARTITION_LEADER &&
-           successors(p) != 0;
+    return p->settings->metadata_lag >= METADATA_LATE && p->role == PARTITION_LEADER && successors(p) != 0;
 }
 
 /* While a successor is away, acks=1 would wait in vain. The leader then goes on as in Kafka, unless it may have been replaced. */
@@ -130,7 +129,6 @@ static bool acks_alone(const struct partition *p)
 {
     if (p->replica_count == 1 || MUTANT("leader_acks_without_consent")) return true;
     if (is_giving_way(p) || gives_way_as_stuck(p)) return false;
-    if (p->acks_rule != LEADER_ACKS_WITH_CONSENT) return p->acks_rule == LEADER_ACKS_ALWAYS || !can_commit(p);
     return p->leader_acks != LEADER_ACKS_OFF && (p->proposal_state == PROPOSAL_NONE || p->proposal.wants_leader_acks);
 }
 
@@ -400,7 +398,7 @@ static void propose_leaves(struct partition *p, int64_t now_us, struct partition
 /* Leader: asks for the consent when a batch waits for it, and gives it up when it is in the way or unused (P8). */
 static void propose_leader_acks(struct partition *p, int64_t now_us, struct partition_actions *actions)
 {
-    if (p->acks_rule != LEADER_ACKS_WITH_CONSENT || p->proposal_state != PROPOSAL_NONE) return;
+    if (p->proposal_state != PROPOSAL_NONE) return;
     if (p->leader_acks == LEADER_ACKS_OFF) {
         if (!purgatory_is_empty(&p->flushes) && p->replica_count > 1 && !is_giving_way(p)) propose_partition(p, p->isr, true, actions);
         return;
@@ -593,7 +591,6 @@ static void on_assigned(struct partition *p, const struct partition_event *event
     ASSERT_IMPLIES(!is_newer, a->member_count == p->replica_count);
     take_replicas(p, a, event->now_us);
     p->leader_acks = a->leader_acks;
-    p->acks_rule = a->acks_rule;
     p->flush_rule = a->flush_rule;
     if (is_newer) commit_isr(p, isr_of_ids(p, a->isr, a->isr_count), a->partition_epoch, actions);
     if (is_new_role) take_role(p, a, event->now_us, actions);

@@ -77,13 +77,6 @@ struct partition_replica {
     int64_t copied_end;      /* like end_offset, but also from an incarnation whose registration this broker has not applied */
 };
 
-/* When leader acks are safe in this cluster. */
-enum leader_acks_rule {
-    LEADER_ACKS_ALWAYS,       /* nobody is demoted */
-    LEADER_ACKS_WITH_CONSENT, /* from SKIFF_LEVEL_LEADER_ACKS on */
-    LEADER_ACKS_IF_NEEDED,    /* brokers are demoted, and no consent can be stored: only while the ISR is too small to commit */
-};
-
 /* For how long this node has lacked committed metadata. */
 enum metadata_lag {
     METADATA_CURRENT,
@@ -129,7 +122,6 @@ struct partition {
     int64_t high_watermark;
     int64_t epoch_start; /* leader: log_end when this leader epoch began */
 
-    enum leader_acks_rule acks_rule;
     enum leader_acks leader_acks; /* the committed state */
     bool is_disk_late;            /* this node may soon be replaced for its disk, so it lets its followers catch up */
     bool is_reported;             /* this node's heartbeats ask for another replica to take its place */
@@ -182,7 +174,6 @@ struct partition_assignment {
     const int32_t *isr;
     size_t isr_count;
     enum leader_acks leader_acks;
-    enum leader_acks_rule acks_rule;
     enum flush_rule flush_rule;
 };
 

@@ -274,7 +274,6 @@ struct disk_claims disks_claims(const struct disks *disks)
         claims.was_clean &= dir->was_clean;
         claims.has_offline |= !dir->is_online;
         claims.ignores_case |= dir->ignores_case;
-        claims.has_unread |= dir->is_unread;
         if (!claims.cluster_id[0]) claims.cluster_id = dir->meta.cluster_id;
         if (!dir->is_online) continue;
         size_t held_count = list_held(dir);

@@ -376,18 +376,18 @@ size_t disks_count_operations(const struct disks *disks)
 
 /* D-CLAIM. The mark tells the controller that nothing was lost since the last registration. So it must not hide a crash before this start
  * of which the controller has not heard yet. */
-static bool mark_dir_clean(struct log_dir *dir, int32_t skiff_version)
+static bool mark_dir_clean(struct log_dir *dir)
 {
     if (!dir->is_online || log_dir_retire_journal(dir) != ERR_OK || !log_dir_write_checkpoints_wait(dir)) return false;
     log_dir_write_history_wait(dir);
     if (!dir->was_clean && (!dir->disks->has_registered || dir->keeps_crash_known)) return true;
-    return log_dir_write_clean_mark(dir, max_i32(skiff_version, dir->marked_version)) == ERR_OK;
+    return log_dir_write_clean_mark(dir) == ERR_OK;
 }
 
-bool disks_mark_clean(struct disks *disks, int32_t skiff_version)
+bool disks_mark_clean(struct disks *disks)
 {
     bool are_all_clean = true;
-    for (size_t i = 0; i < disks->dir_count; i++) are_all_clean &= mark_dir_clean(disks->dirs[i], skiff_version);
+    for (size_t i = 0; i < disks->dir_count; i++) are_all_clean &= mark_dir_clean(disks->dirs[i]);
     return are_all_clean;
 }
 
@@ -397,7 +397,7 @@ void disks_put_marks_back(struct disks *disks)
     disks_stop(disks);
     for (size_t i = 0; i < disks->dir_count; i++) {
         struct log_dir *dir = disks->dirs[i];
-        if (dir->was_clean && (close_dir(dir) != ERR_OK || !mark_dir_clean(dir, 0)))
+        if (dir->was_clean && (close_dir(dir) != ERR_OK || !mark_dir_clean(dir)))
             log_line(env_logger(dir->env), LOG_WARN, "log", "%s has lost its mark of a clean shutdown; the next start recovers it",
                      dir->path);
     }

@@ -120,7 +120,7 @@ enum err disks_close(struct disks *disks);
 /* The truncations and deletions that have not ended. */
 size_t disks_count_operations(const struct disks *disks);
 /* After disks_close(): writes checkpoints and the mark of a clean shutdown, waiting for the disk. */
-NODISCARD bool disks_mark_clean(struct disks *disks, int32_t skiff_version);
+NODISCARD bool disks_mark_clean(struct disks *disks);
 /* The process is about to end. If it has never registered, this stops the disks and puts back the marks of a clean shutdown. */
 void disks_put_marks_back(struct disks *disks);
 /* Frees all logs. Operations under way never complete, because the process is dead. */
@@ -145,8 +145,7 @@ struct disk_claims {
     const struct topic_id_partition *lost; /* replicas whose files are gone from a usable directory */
     size_t lost_count;
     bool ignores_case;            /* the file system of some directory does */
-    bool has_offline, has_unread; /* another directory is offline; it has been so since the start */
-    bool has_shards;
+    bool has_offline;             /* another directory is offline */
     const char *cluster_id; /* "": no directory has one yet */
 };
 /* What a restarting broker may claim of its disks. Its pointers are valid until the next call. The caller sets

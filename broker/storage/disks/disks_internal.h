@@ -161,7 +161,6 @@ struct log_dir {
     bool has_untold_damage;      /* recovery found a damaged log, and this broker has not registered since */
     bool keeps_crash_known;
     bool was_clean;              /* the last process that used the directory wrote the mark of a clean shutdown */
-    int32_t marked_version;      /* the skiff.version in that mark */
     const char *produce_refusal; /* see log_dir_produce_refusal() */
     struct list attached;        /* logs of replicas, after disk_log_use() */
     struct list unused;          /* and before. Checkpoints do not walk these: a million would take a tenth of a second */
@@ -280,9 +279,9 @@ void log_dir_fail(struct log_dir *dir, const char *what, enum err err);
 NODISCARD bool log_dir_join(const char *directory, const char *name, char path[static PATH_BYTES_MAX]);
 /* ERR_NOT_FOUND: the directory belongs to no node yet. */
 enum err log_dir_read_meta(struct env *env, const char *path, int32_t node_id, struct log_dir_meta *meta, char *reason, size_t reason_size);
-/* The mark of a clean shutdown has the skiff.version that the cluster had then; 0: it does not say. */
-enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version);
-enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version);
+/* ERR_NOT_FOUND: the directory has no mark of a clean shutdown. */
+enum err log_dir_read_clean_mark(struct env *env, const char *path);
+enum err log_dir_write_clean_mark(const struct log_dir *dir);
 /* Creates, locks and reads the directory, and waits for the disk. A new directory gets its id here. On an error `reason` says what is wrong
  * and what to do. Removes the mark of a clean shutdown, and remembers it in was_clean. */
 enum err log_dir_open(struct disks *disks, const char *path, struct log_dir **out, char *reason, size_t reason_size);

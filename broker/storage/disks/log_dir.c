@@ -9,8 +9,9 @@
 
 #include <stdio.h>
 
-#define META_BYTES_MAX  65536
-#define CLEAN_MARK_HEAD "{\"version\":0,\"skiffVersion\":" /* Kafka ignores fields that it does not know */
+#define META_BYTES_MAX 65536
+/* Kafka ignores the second field. Release 0.3.0 changes the number of shards only if it is there. */
+#define CLEAN_MARK "{\"version\":0,\"skiffVersion\":9}"
 
 #define TRUNCATION_FILES_SHARE 32
 #define TRUNCATIONS_MIN        2
@@ -114,21 +115,15 @@ static enum err read_identity(struct log_dir *dir, int32_t node_id, char *reason
     return log_dir_write_meta_wait(dir);
 }
 
-enum err log_dir_write_clean_mark(const struct log_dir *dir, int32_t skiff_version)
+enum err log_dir_write_clean_mark(const struct log_dir *dir)
 {
-    char text[64];
-    (void)snprintf(text, sizeof text, CLEAN_MARK_HEAD "%d}", skiff_version);
-    return file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, slice_str(text));
+    return file_replace_wait(dir->env, dir->path, CHECKPOINT_CLEAN_SHUTDOWN, SLICE_LITERAL(CLEAN_MARK));
 }
 
-enum err log_dir_read_clean_mark(struct env *env, const char *path, int32_t *skiff_version)
+enum err log_dir_read_clean_mark(struct env *env, const char *path)
 {
-    const size_t head = sizeof CLEAN_MARK_HEAD - 1;
     struct buf *mark = NULL;
-    int64_t number = 0;
     enum err err = file_read_wait(env, path, CHECKPOINT_CLEAN_SHUTDOWN, META_BYTES_MAX, &mark);
-    bool is_ours = !err && mark->size > head && memcmp(mark->data, CLEAN_MARK_HEAD, head) == 0;
-    *skiff_version = is_ours && str_parse_i64(slice_make(mark->data + head, mark->size - head - 1), &number) ? (int32_t)number : 0;
     buf_unref(mark);
     return err;
 }
@@ -143,7 +138,7 @@ static enum err note_lost_inventory(const struct log_dir *dir)
 /* Removes the mark of a clean shutdown, because it is valid for one start only: after a crash it must not be there. */
 static enum err take_clean_mark(struct log_dir *dir)
 {
-    enum err err = log_dir_read_clean_mark(dir->env, dir->path, &dir->marked_version);
+    enum err err = log_dir_read_clean_mark(dir->env, dir->path);
     if (err == ERR_NOT_FOUND) return ERR_OK;
     if (err == ERR_OK) err = note_lost_inventory(dir);
     if (err != ERR_OK) return err;

@@ -9,7 +9,6 @@
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
-#include "controller/metadata/features.h"
 
 #include <stdio.h>
 
@@ -211,12 +210,9 @@ static const char *find_obstacle(const struct layout_dir *dir, uint32_t wanted)
     int64_t list_bytes = 0, free_bytes = 0, total_bytes = 0;
     for (uint32_t shard = 0; shard < dir->count; shard++) {
         struct log_dir_meta meta;
-        int32_t level = 0;
         shard_folder(dir->path, shard, path);
-        bool is_clean = read_folder_meta(dir, shard, &meta) == ERR_OK && log_dir_read_clean_mark(dir->env, path, &level) == ERR_OK;
+        bool is_clean = read_folder_meta(dir, shard, &meta) == ERR_OK && log_dir_read_clean_mark(dir->env, path) == ERR_OK;
         if (!is_clean && !MUTANT("reshard_after_crash")) return "was not stopped cleanly: restart the node once more";
-        if (dir->count == 1 && level < SKIFF_LEVEL_STORAGE)
-            return "has not seen skiff.version 4: upgrade all nodes, run `skiff features upgrade`, and restart this node once more";
         if (!meta.has_inventory || meta.broker_epoch != dir->meta.broker_epoch || !has_whole_lists(dir, path, &list_bytes))
             return "has missing or damaged checkpoints, which this start writes anew: restart the node once more";
         if (shard > 0 && walk_folder(dir->env, path, true, stop_at_taken_name, &(struct earlier_folders){dir, shard}) == ERR_EXISTS)

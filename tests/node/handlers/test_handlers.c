@@ -495,32 +495,6 @@ START_TEST(offset_for_leader_epoch_and_init_producer_id_at_every_version)
 }
 END_TEST
 
-/* With an error that no client takes for one that passes: who asks for transactions learns at once that there are none. */
-START_TEST(nobody_coordinates_transactions_below_level_5)
-{
-    struct fixture *f = fixture_create("initial.features=skiff.version=4");
-    for (int16_t version = 1; version <= 6; version++) {
-        struct slice key = SLICE_LITERAL("txn");
-        struct find_coordinator_request request = {.key_type = 1, .key = SLICE_LITERAL("")};
-        if (version < 4)
-            request.key = key;
-        else
-            request.coordinator_keys = &key, request.coordinator_keys_count = 1;
-        const struct find_coordinator_response *response = fixture_ask(f, API_FIND_COORDINATOR, version, &request);
-        int16_t error = version < 4 ? response->error_code : response->coordinators[0].error_code;
-        struct slice text = version < 4 ? response->error_message : response->coordinators[0].error_message;
-        ck_assert_int_eq(error, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-        ck_assert(slice_equal_str(text, "Transactions need skiff.version 5: upgrade all nodes, then run `skiff features upgrade`."));
-    }
-    const struct end_txn_response *ended =
-        fixture_ask(f, API_END_TXN, 5, &(struct end_txn_request){.transactional_id = SLICE_LITERAL("txn")});
-    ck_assert_int_eq(ended->error_code, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-    sim_run_for(f->sim, SIM_SECOND);
-    ck_assert_ptr_null(fixture_topic(f, 0, "__transaction_state"));
-    fixture_end(f);
-}
-END_TEST
-
 START_TEST(find_coordinator_at_every_version)
 {
     struct fixture *f = fixture_create("");
@@ -907,7 +881,6 @@ int main(void)
         TEST(list_offsets_at_every_version),
         TEST(offset_for_leader_epoch_and_init_producer_id_at_every_version),
         TEST(find_coordinator_at_every_version),
-        TEST(nobody_coordinates_transactions_below_level_5),
         TEST(topics_are_created_grown_and_deleted_at_every_version),
         TEST(every_setting_is_described_with_its_origin),
         TEST(settings_are_changed_and_wrong_ones_refused),

@@ -52,12 +52,11 @@ static const struct fetch_response_partitions *fetch_committed_at(struct fixture
     return answer->responses->partitions;
 }
 
-START_TEST(nothing_is_appended_without_a_coordinator_or_below_skiff_version_5)
+START_TEST(nothing_is_appended_without_a_coordinator)
 {
-    struct fixture *f = fixture_create(_i ? "initial.features=skiff.version=4\n" : "");
+    struct fixture *f = fixture_create("");
     fixture_create_topic_on(f, "t", (int32_t[]){0}, 1);
-    CHECK_EQ(produce_txn_batches(f, 1), _i ? KAFKA_INVALID_TXN_STATE : KAFKA_NOT_ENOUGH_REPLICAS);
-    if (_i) CHECK_EQ(abort_first_producer(f), KAFKA_UNSUPPORTED_VERSION);
+    CHECK_EQ(produce_txn_batches(f, 1), KAFKA_NOT_ENOUGH_REPLICAS);
     CHECK_EQ(fetch_committed_at(f, 0)->high_watermark, 0);
     fixture_end(f);
 }
@@ -132,7 +131,7 @@ END_TEST
 int main(void)
 {
     const struct test tests[] = {
-        TEST_LOOP(nothing_is_appended_without_a_coordinator_or_below_skiff_version_5, 0, 2),
+        TEST(nothing_is_appended_without_a_coordinator),
         TEST(the_client_leaves_while_the_coordinator_is_asked),
         TEST(t_lso_followers_and_the_next_leader_know_the_transaction),
         TEST(markers_are_refused_while_too_many_bytes_wait_for_a_follower),

@@ -174,17 +174,6 @@ START_TEST(reg_check_the_settings_say_what_is_checked)
 }
 END_TEST
 
-START_TEST(reg_check_needs_nodes_that_all_check)
-{
-    struct fixture *f = fixture_create("initial.features=skiff.version=7");
-    ck_assert_int_eq(fixture_create_topic(f, "orders", 1), KAFKA_NONE);
-    ck_assert_int_eq(fixture_alter_config(f, 1, TOPIC_RESOURCE, "orders", "schema.check", 0, "id"), KAFKA_UNSUPPORTED_VERSION);
-    ck_assert_int_eq(fixture_alter_config(f, 1, TOPIC_RESOURCE, "orders", "confluent.value.schema.validation", 0, "true"),
-                     KAFKA_UNSUPPORTED_VERSION);
-    fixture_end(f);
-}
-END_TEST
-
 START_TEST(reg_check_follows_the_registry)
 {
     struct fixture *f = create_checking_nodes("num.shards=3", 1);
@@ -302,7 +291,6 @@ int main(void)
     const struct test tests[] = {
         TEST(reg_check_a_bad_record_is_named_with_its_field),
         TEST(reg_check_the_settings_say_what_is_checked),
-        TEST(reg_check_needs_nodes_that_all_check),
         TEST(reg_check_follows_the_registry),
         TEST(reg_check_a_batch_that_waits_is_not_overtaken),
         TEST(reg_check_a_leader_may_change_or_end_during_a_lookup),

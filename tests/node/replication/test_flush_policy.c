@@ -491,12 +491,11 @@ END_TEST
 
 /* ---- who may have a policy ---- */
 
-START_TEST(internal_topics_and_older_clusters_refuse_the_setting)
+START_TEST(internal_topics_refuse_the_setting)
 {
-    f = fixture_create(_i ? "initial.features=skiff.version=8" : "");
-    ck_assert_int_eq(fixture_create_topic(f, _i ? TOPIC : "_schemas", 1), KAFKA_NONE);
-    ck_assert_int_eq(fixture_alter_config(f, 1, RESOURCE_TOPIC, _i ? TOPIC : "_schemas", "flush.policy", 0, "os"),
-                     _i ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_CONFIG);
+    f = fixture_create("");
+    ck_assert_int_eq(fixture_create_topic(f, "_schemas", 1), KAFKA_NONE);
+    ck_assert_int_eq(fixture_alter_config(f, 1, RESOURCE_TOPIC, "_schemas", "flush.policy", 0, "os"), KAFKA_INVALID_CONFIG);
     fixture_end(f);
 }
 END_TEST
@@ -523,7 +522,7 @@ int main(void)
         TEST_LOOP(g_loss_a_group_goes_back_when_an_operator_elects_a_broker_that_has_just_started, 0, 3),
         TEST_LOOP(g_loss_a_group_goes_back_after_a_power_cut_of_nodes_that_do_not_flush, 0, 2),
         TEST_LOOP(g_loss_a_share_group_forgets_the_records_that_are_gone, 0, 2),
-        TEST_LOOP(internal_topics_and_older_clusters_refuse_the_setting, 0, 2),
+        TEST(internal_topics_refuse_the_setting),
     };
     return check_main("flush_policy", tests, COUNT_OF(tests), NULL, NULL);
 }

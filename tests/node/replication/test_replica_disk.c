@@ -372,6 +372,7 @@ START_TEST(a_paused_leader_does_not_blame_its_followers)
     world_create_topic(&w, "t", 2, 2, 1);
     int32_t partition = world_led_here(&w, "t");
     world_produce(&w, &p, "t", partition, 1, 1);
+    ck_assert_int_eq(world_produced(&w, &p), KAFKA_NONE);
     sim_run_for(w.sim, SIM_SECOND);
     sim_node_pause(w.host.node);
     sim_run_for(w.sim, 100 * SIM_SECOND);

@@ -6,8 +6,7 @@
 
 #include <stdio.h>
 
-#define RECORDS          20
-#define WITHOUT_REFUSALS "num.shards=1\ninitial.features=skiff.version=7"
+#define RECORDS 20
 
 static int32_t asides_on(int32_t node)
 {
@@ -115,11 +114,31 @@ static void let_old_copy_lead(const char *settings, int has_half, const char *mi
     AWAIT(replica_on(0).role == PARTITION_LEADER);
 }
 
+/* Afterwards a follower does not refuse to truncate. */
+static void call_last_election_unclean(void)
+{
+    const struct image *image = broker_node_image(f->nodes[0].broker);
+    struct records records;
+    struct partition_state state;
+    partition_state_of(image, fixture_topic(f, 0, TOPIC), 0, &state);
+    state.unclean_epoch = state.leader_epoch;
+    state.partition_epoch++;
+    records_init(&records);
+    records_add_partition_change(&records, topic_id, 0, &state);
+    fixture_commit_records(f, &records);
+}
+
+static void let_follower_give_way(const char *settings, int has_half, const char *min_insync)
+{
+    let_old_copy_lead(settings, has_half, min_insync);
+    call_last_election_unclean();
+}
+
 START_TEST(q_aside_a_follower_keeps_what_its_leader_has_lost)
 {
     char note[PATH_BYTES_MAX + 32];
     const int64_t kept = _i ? RECORDS : 0;
-    let_old_copy_lead(WITHOUT_REFUSALS, _i, "2");
+    let_follower_give_way("num.shards=1", _i, "2");
     sim_node_start(host_of(1));
     AWAIT(replica_on(0).isr_count == 2);
     ck_assert(replica_on(1).log_end == kept && asides_on(1) == 1);
@@ -137,7 +156,7 @@ END_TEST
 START_TEST(q_aside_no_power_cut_loses_the_records_meanwhile)
 {
     char note[PATH_BYTES_MAX + 32];
-    let_old_copy_lead(WITHOUT_REFUSALS, 1, "2");
+    let_follower_give_way("num.shards=1", 1, "2");
     sim_node_start(host_of(1));
     AWAIT(fixture_is_active(f) || replica_on(1).role == PARTITION_FOLLOWER);
     sim_disk_crash_at(host_of(1), sim_disk_operations(host_of(1)) + 1 + (uint64_t)_i);
@@ -152,7 +171,7 @@ END_TEST
 START_TEST(q_aside_without_room_the_follower_keeps_its_log)
 {
     char note[PATH_BYTES_MAX + 32];
-    let_old_copy_lead(WITHOUT_REFUSALS, 1, "2");
+    let_follower_give_way("num.shards=1", 1, "2");
     sim_net_partition(f->sim, 1, 2);
     sim_node_start(host_of(1));
     AWAIT(replica_on(1).role == PARTITION_FOLLOWER);
@@ -195,8 +214,8 @@ START_TEST(q_aside_a_segment_that_is_gone_is_an_error_unless_retention_has_delet
 {
     int failures = 0;
     const struct logger counter = {LOG_ERROR, count_aside_failure, &failures};
-    let_old_copy_lead(WITHOUT_REFUSALS "\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=0",
-                      1, "2");
+    let_follower_give_way("num.shards=1\nlog.retention.check.interval.ms=100\nlog.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=0",
+                          1, "2");
     fixture_connect(f);
     sim_net_partition(f->sim, 1, 2);
     sim_node_start(host_of(1));
@@ -235,7 +254,7 @@ static struct buf *batch_of_tombstone(uint8_t key)
 START_TEST(q_aside_a_copy_is_made_again_if_compaction_has_moved_its_batches)
 {
     char note[PATH_BYTES_MAX + 32];
-    begin(WITHOUT_REFUSALS "\nlog.cleaner.backoff.ms=100");
+    begin("num.shards=1\nlog.cleaner.backoff.ms=100");
     for (uint8_t key = 0; key < 2 * RECORDS; key++) {
         fixture_fill(f, TOPIC, -1, 1, batch_of_tombstone(key));
         if (key % RECORDS == RECORDS - 1) sim_run_for(f->sim, 6L * SIM_SECOND);
@@ -243,6 +262,7 @@ START_TEST(q_aside_a_copy_is_made_again_if_compaction_has_moved_its_batches)
     }
     restart_both(NULL, true);
     AWAIT(replica_on(0).role == PARTITION_LEADER);
+    call_last_election_unclean();
     fixture_connect(f);
     set_topic("cleanup.policy", "compact");
     set_topic("max.compaction.lag.ms", "1");
@@ -547,36 +567,25 @@ START_TEST(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_t
 }
 END_TEST
 
-START_TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment)
+/* The follower keeps the segment, and does not reach the controller to take over. */
+START_TEST(q_trim_a_deletion_of_missing_segments_is_not_answered_while_a_replica_has_them)
 {
-    let_node_without_oldest_segment_lead(WITHOUT_REFUSALS, "2");
+    struct delete_records_request_partitions first = {.offset = 1};
+    struct delete_records_request_topics topic = {.name = SLICE_LITERAL(TOPIC), .partitions = &first, .partitions_count = 1};
+    struct delete_records_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = 500};
+    let_node_without_oldest_segment_lead("num.shards=1", "2");
     sim_node_start(host_of(1));
-    AWAIT(replica_on(0).isr_count == 2);
+    while (replica_on(0).isr_count != 2) ck_assert(sim_step(f->sim));
+    sim_net_partition(f->sim, 0b00010, 0b11100);
+    sim_run_for(f->sim, 100L * SIM_MS);
     fixture_connect(f);
-    fixture_fill(f, TOPIC, -1, 1, fixture_batch("later"));
-    sim_run_for(f->sim, 10L * SIM_SECOND);
-    ck_assert(replica_on(0).role == PARTITION_LEADER && replica_on(1).log_start == 0 && asides_on(1) == 0);
-    fixture_end(f);
-}
-END_TEST
-
-/* The follower cannot take over, so it goes on keeping the segment. With `_i` the leader loses power after its answer. */
-START_TEST(q_trim_a_deletion_of_missing_segments_is_answered_when_no_replica_has_them)
-{
-    let_node_without_oldest_segment_lead(WITHOUT_REFUSALS, "2");
-    sim_node_start(host_of(1));
-    AWAIT(replica_on(0).isr_count == 2);
-    sim_run_for(f->sim, 10L * SIM_SECOND);
-    fixture_connect(f);
+    const struct delete_records_response *response = fixture_ask(f, API_DELETE_RECORDS, 2, &request);
+    ck_assert_int_eq(response->topics[0].partitions[0].error_code, KAFKA_REQUEST_TIMED_OUT);
+    ck_assert_int_eq(replica_on(1).log_start, 0);
+    sim_net_heal(f->sim);
+    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2 && replica_on(1).role == PARTITION_LEADER);
+    fixture_connect_to(f, 1);
     fixture_delete_records(f, TOPIC, 1);
-    ck_assert_int_eq(replica_on(1).log_start, 1);
-    if (_i) {
-        sim_node_crash(host_of(0), SIM_CRASH_POWER);
-        sim_node_crash(host_of(1), SIM_CRASH_POWER);
-        sim_node_start(host_of(1));
-        sim_node_start(host_of(0));
-    }
-    AWAIT(fixture_is_active(f) && replica_on(0).isr_count == 2);
     ck_assert(replica_on(0).log_start == 1 && replica_on(1).log_start == 1);
     fixture_end(f);
 }
@@ -750,10 +759,10 @@ START_TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything)
 }
 END_TEST
 
-/* The leader has long stopped recovering when node 2 comes back. With `_i` the election was at a level that does not record it. */
+/* The leader has long stopped recovering when node 2 comes back. */
 START_TEST(q_refuse_an_unclean_election_is_not_undone)
 {
-    begin_with(_i ? "num.shards=1\ninitial.features=skiff.version=7" : "num.shards=1", 3);
+    begin_with("num.shards=1", 3);
     set_topic("unclean.leader.election.enable", "true");
     sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
     AWAIT(replica_on(1).role == PARTITION_LEADER);
@@ -765,12 +774,6 @@ START_TEST(q_refuse_an_unclean_election_is_not_undone)
     AWAIT(replica_on(0).role == PARTITION_LEADER);
     sim_node_start(host_of(1));
     AWAIT(is_whole_on(0, 2) && !partition_state()->recovering);
-    if (_i) {
-        struct update_features_request_feature_updates level = {SLICE_LITERAL("skiff.version"), 8, .upgrade_type = 1};
-        struct update_features_request upgrade = {.timeout_ms = 10000, .feature_updates = &level, .feature_updates_count = 1};
-        fixture_connect_to(f, 0);
-        AWAIT(((const struct update_features_response *)fixture_ask(f, API_UPDATE_FEATURES, 1, &upgrade))->error_code == KAFKA_NONE);
-    }
     sim_node_start(host_of(2));
     AWAIT(is_whole_on(0, 3));
     ck_assert(replica_on(2).log_end == 0 && asides_on(2) == 1);
@@ -875,8 +878,7 @@ int main(void)
         TEST_LOOP(q_lost_an_electable_follower_keeps_its_end_through_a_power_cut_while_it_truncates, 0, 16),
         TEST(q_missing_a_refill_without_the_oldest_segments_removes_nothing),
         TEST_LOOP(q_missing_a_follower_with_the_oldest_segment_takes_over_and_refills_the_leader, 0, 4),
-        TEST(q_missing_below_the_level_the_follower_only_keeps_the_oldest_segment),
-        TEST_LOOP(q_trim_a_deletion_of_missing_segments_is_answered_when_no_replica_has_them, 0, 2),
+        TEST(q_trim_a_deletion_of_missing_segments_is_not_answered_while_a_replica_has_them),
         TEST(q_missing_a_follower_that_is_too_far_behind_sets_its_records_aside),
         TEST(q_missing_is_not_forgotten_with_meta_properties),
         TEST_LOOP(q_missing_passes_on_to_a_follower_that_copies_such_a_log, 0, 2),
@@ -886,7 +888,7 @@ int main(void)
         TEST(q_refuse_the_partition_waits_for_a_replica_that_has_everything),
         TEST_LOOP(q_match_an_empty_follower_does_not_join_with_its_start_from_before_an_unclean_election, 0, 2),
         TEST(q_match_a_follower_gets_back_what_it_had_compacted_before_an_unclean_election),
-        TEST_LOOP(q_refuse_an_unclean_election_is_not_undone, 0, 2),
+        TEST(q_refuse_an_unclean_election_is_not_undone),
         TEST_LOOP(q_leader_after_crashes_without_flushes_the_longest_log_leads, 0, 2),
     };
     return check_main("set_aside", tests, COUNT_OF(tests), NULL, NULL);

@@ -6,6 +6,7 @@
 #include "broker/storage/tier/catalog_key.h"
 #include "broker/storage/tier/tier_key.h"
 #include "controller/metadata/image_deleted.h"
+#include "controller/metadata/notes.h"
 #include "proto/deleted_action.h"
 #include "tests/sim/kernel/sim_internal.h"
 #include "tests/sim/kernel/sim_store.h"
@@ -420,15 +421,12 @@ END_TEST
 
 START_TEST(an_upgraded_cluster_keeps_topics_only_if_a_delay_is_set)
 {
-    struct update_features_request_feature_updates level = {
-        .feature = SLICE_LITERAL("skiff.version"), .max_version_level = 8, .upgrade_type = 1};
-    struct update_features_request upgrade = {.timeout_ms = 10000, .feature_updates = &level, .feature_updates_count = 1};
-    begin(ONE_COPY "initial.features=skiff.version=7", 1, 3);
-    set_on_topic(DELAY, "50000");
+    struct records records;
+    begin(ONE_COPY, 1, 3);
+    records_init(&records);
+    records_add_config(&records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_BROKER, "", NOTE_KEEPS_DELETED, NULL);
+    fixture_commit_records(f, &records);
     delete_events();
-    EVENTUALLY(f, count_logs(0) == 0);
-    CHECK(act(DELETED_LIST, UUID_ZERO)->skiff_error_code != KAFKA_NONE);
-    CHECK_EQ(((const struct update_features_response *)answer_to(f, API_UPDATE_FEATURES, 1, &upgrade))->error_code, KAFKA_NONE);
     for (int32_t is_set = 0; is_set < 2; is_set++) {
         if (is_set) CHECK_EQ(fixture_alter_config(f, 1, RESOURCE_BROKER, "", BROKER_DELAY, 0, "60000"), KAFKA_NONE);
         CHECK_EQ(fixture_create_topic(f, TOPIC, 1), KAFKA_NONE);

@@ -232,8 +232,7 @@ END_TEST
 
 START_TEST(settings_delay_or_prevent_a_demotion)
 {
-    static const char *const settings[] = {"broker.demotion.timeout.ms=5000\n", "broker.demotion.enable=false\n",
-                                           "initial.features=skiff.version=7\n"};
+    static const char *const settings[] = {"broker.demotion.timeout.ms=5000\n", "broker.demotion.enable=false\n"};
     begin(settings[_i / 3], 3, _i);
     afflict(STOPPED);
     ck_assert(!sim_wait(f->sim, is_replaced, NULL, FAULT_US));
@@ -254,7 +253,7 @@ int main(void)
         TEST_LOOP(nodes_that_all_starve_keep_their_clients, 0, 3),
         TEST_LOOP(nodes_that_wait_for_a_busy_core_keep_their_leaderships, 0, 3),
         TEST_LOOP(one_broken_link_demotes_nobody, 0, 3),
-        TEST_LOOP(settings_delay_or_prevent_a_demotion, 0, 9),
+        TEST_LOOP(settings_delay_or_prevent_a_demotion, 0, 6),
     };
     return check_main("demotion", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -306,24 +306,11 @@ END_TEST
 
 START_TEST(acks_one_works_below_min_insync_replicas)
 {
-    begin(_i ? "initial.features=skiff.version=8" : "");
+    begin("");
     sim_node_crash(host_of(1), SIM_CRASH_PROCESS);
     AWAIT(state()->isr_count == 1);
     acked_end = 0;
     ck_assert_int_eq(produce_one(1), KAFKA_NONE);
-    fixture_end(f);
-}
-END_TEST
-
-START_TEST(q_acks1_below_its_level_a_leader_that_can_be_demoted_waits_for_its_followers)
-{
-    begin_with_acks_one(_i ? "initial.features=skiff.version=8\nbroker.demotion.enable=false" : "initial.features=skiff.version=8");
-    sim_node_pause(host_of(1));
-    send_one(1);
-    ck_assert(caller_wait(&f->caller, 300L * SIM_MS) == (_i == 1));
-    sim_node_resume(host_of(1));
-    ck_assert_int_eq(take_answer(), KAFKA_NONE);
-    ck_assert_int_eq(state()->leader_acks, LEADER_ACKS_OFF);
     fixture_end(f);
 }
 END_TEST
@@ -361,8 +348,7 @@ int main(void)
         TEST(a_returning_broker_is_not_fenced_out_of_a_leadership),
         TEST(q_acks1_the_first_batch_waits_for_the_consent),
         TEST(leader_acks_end_when_nobody_uses_them),
-        TEST_LOOP(acks_one_works_below_min_insync_replicas, 0, 2),
-        TEST_LOOP(q_acks1_below_its_level_a_leader_that_can_be_demoted_waits_for_its_followers, 0, 2),
+        TEST(acks_one_works_below_min_insync_replicas),
         TEST(a_broker_that_makes_progress_answers_before_it_closes_a_connection),
     };
     return check_main("leader_acks", tests, COUNT_OF(tests), NULL, NULL);

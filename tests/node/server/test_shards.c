@@ -427,18 +427,6 @@ START_TEST(d_shards_the_number_stays_after_a_crash)
 }
 END_TEST
 
-/* A release that would not find the folders leaves this mark, and could still come back. */
-START_TEST(d_shards_one_stays_until_the_directory_has_seen_the_version)
-{
-    struct fixture *f = create_with_history("num.shards=1");
-    stop_cleanly(f, 0);
-    sim_disk_write(f->nodes[0].host.node, "/data/" CHECKPOINT_CLEAN_SHUTDOWN, "{\"version\":0}", 13);
-    start_with(f, 0, "num.shards=2");
-    check_history(f, 1);
-    fixture_end(f);
-}
-END_TEST
-
 /* The start after the cut asks for yet another number. */
 START_TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing)
 {
@@ -545,7 +533,6 @@ int main(void)
         TEST(d_shards_the_number_changes_at_a_clean_restart),
         TEST(d_shards_the_number_stays_while_two_logs_differ_only_in_case),
         TEST(d_shards_the_number_stays_after_a_crash),
-        TEST(d_shards_one_stays_until_the_directory_has_seen_the_version),
         TEST(d_shards_a_power_cut_at_each_step_of_the_change_loses_nothing),
         TEST(d_shards_the_directory_that_still_knows_its_number_decides),
         TEST(d_shards_a_directory_with_another_number_is_offline_in_all_shards),

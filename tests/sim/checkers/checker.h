@@ -61,7 +61,6 @@ struct checker_partition {
     int64_t written_capacity, written_end;
     int64_t stored_end;
     int32_t leader, leader_epoch, partition_epoch; /* committed */
-    int32_t epochs_below_level;                    /* lower leader epochs began below SKIFF_LEVEL_LEADER_ACKS */
     bool may_lose_acks_one;                        /* if the leader changes now */
     uint32_t counted_on;                           /* the nodes of its ISR and ELR, as bits */
     int64_t promised_end;                          /* Q-POLICY: the records below it must be flushed */

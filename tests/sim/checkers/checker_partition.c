@@ -448,13 +448,6 @@ static void forget_moved(struct checker *checker, struct checker_partition *p, c
 
 /* ---- committed metadata -------------------------------------------------------------------------------------------- */
 
-/* A leader from before the level was raised may have acknowledged alone without saying so. */
-static bool is_below_leader_acks(const struct checker *checker, struct checker_partition *p)
-{
-    if (image_feature_level(checker->newest, FEATURE_SKIFF) < SKIFF_LEVEL_LEADER_ACKS) p->epochs_below_level = p->leader_epoch + 1;
-    return p->leader_epoch < p->epochs_below_level;
-}
-
 void checker_look_at_truth(struct checker *checker)
 {
     for (uint32_t n = 0; n < checker->node_count; n++) {
@@ -478,7 +471,7 @@ void checker_look_at_truth(struct checker *checker)
         p->leader = state->leader;
         p->leader_epoch = state->leader_epoch;
         p->partition_epoch = state->partition_epoch;
-        p->may_lose_acks_one = state->leader_acks != LEADER_ACKS_OFF || is_below_leader_acks(checker, p);
+        p->may_lose_acks_one = state->leader_acks != LEADER_ACKS_OFF;
         p->counted_on = 0;
         for (uint32_t n = 0; n < checker->node_count; n++) p->counted_on |= (uint32_t)is_counted_on(state, n) << n;
         forget_moved(checker, p, state);

@@ -159,7 +159,7 @@ struct cluster {
     uint32_t directory_count; /* of each node, for logs; one can fail alone */
     bool is_flushed_later;    /* log.flush.policy=os: no disk fails, and the power only once */
     int64_t journal_bytes, journal_append_max, cleaner_bytes;
-    uint64_t without_cleaner; /* a bit for each node. Their coordinators write snapshots, as below skiff.version 4 */
+    uint64_t without_cleaner; /* a bit for each node. Their coordinators write snapshots instead */
     int64_t session_timeout_ms, lag_max_ms, segment_bytes, snapshot_log_bytes, rebalance_interval_ms;
 };
 

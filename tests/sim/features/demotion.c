@@ -132,8 +132,7 @@ static void time_one_demotion(struct cluster *cluster)
     if (!can_be_demoted(run->node)) return;
     cluster_pass(cluster, prng_range(&cluster->faults, 1000, 1500) * SIM_MS);
     /* With acks=1 the fault must end before the shortest session does. */
-    cluster->workload.keeps_leaders = cluster_has(cluster, WITH(ACKS_ONE)) &&
-                                      image_feature_level(cluster_newest_image(cluster), FEATURE_SKIFF) >= SKIFF_LEVEL_LEADER_ACKS;
+    cluster->workload.keeps_leaders = cluster_has(cluster, WITH(ACKS_ONE));
     afflict(run->node, run->ailment, faults_later(cluster, 2600, cluster->workload.keeps_leaders ? 3000 : 4500));
     if (run->ailment == DISK_HANGS && !cluster_await(cluster, waits_for_disk, 500L * SIM_MS)) return;
     run->timed[run->ailment]++;

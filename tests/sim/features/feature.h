@@ -27,7 +27,6 @@ struct sim_feature {
     uint64_t excluded;        /* the features, and ... */
     uint64_t excluded_faults; /* ... the faults, with which the product does not promise what it checks */
     bool has_coordinator;     /* it needs an internal topic, and so three brokers and min.insync.replicas=2 */
-    uint32_t skiff_level;     /* the lowest skiff.version with which it works */
     size_t state_size;        /* of cluster_state() */
 
     /* Before any node starts. The features and the kinds of faults are known. */

@@ -209,7 +209,6 @@ const struct sim_feature with_flush_policy = {
     "flush-policy",
     20,
     .excluded = WITH(LIVENESS) | WITH(OLD_LOGS),
-    .skiff_level = SKIFF_LEVEL_FLUSH_POLICY,
     .state_size = sizeof(struct flush_policy),
     .draw = draw_flush_policy,
     .begin_client = begin_policy_admin,

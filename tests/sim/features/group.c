@@ -55,7 +55,6 @@ const struct sim_feature with_group = {
     "group",
     25,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_TRANSACTIONS,
     .draw = draw_group,
     .configure = configure_rack,
     .override = configure_group,

@@ -443,7 +443,6 @@ const struct sim_feature with_group_admin = {
     "group-admin",
     18,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_QUEUES,
     .state_size = sizeof(struct group_admin),
     .override = configure_admin,
     .begin_client = begin_admin,

@@ -204,7 +204,6 @@ const struct sim_feature with_registry = {
     "registry",
     12,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_QUEUES,
     .state_size = sizeof(struct registries),
     .draw = draw_registry,
     .override = on_process_start,

@@ -159,7 +159,6 @@ const struct sim_feature with_schema_check = {
     12,
     .excluded = WITH(REGISTRY),
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_SCHEMA_CHECK,
     .state_size = sizeof(struct schema_checks),
     .draw = draw_schema_checks,
     .begin_client = begin_schema_checks,

@@ -365,7 +365,6 @@ const struct sim_feature with_shares = {
     "shares",
     20,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_QUEUES,
     .draw = draw_shares,
     .override = configure_share_groups,
     .begin_client = begin_share_client,

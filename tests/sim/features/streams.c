@@ -253,7 +253,6 @@ const struct sim_feature with_streams = {
     "streams",
     12,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_QUEUES,
     .state_size = sizeof(struct streams),
     .draw = draw_streams,
     .override = configure_streams,

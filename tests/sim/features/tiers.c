@@ -114,7 +114,6 @@ static void report_tiers(struct cluster *cluster, struct seed_run *run)
 const struct sim_feature with_tiers = {
     "tiers",
     30,
-    .skiff_level = SKIFF_LEVEL_TIERS,
     .draw = draw_tiers,
     .configure = configure_tiers,
     .tick = tick_store,

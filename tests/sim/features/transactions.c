@@ -172,7 +172,6 @@ const struct sim_feature with_transactions = {
     "transactions",
     25,
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_TRANSACTIONS,
     .draw = draw_transactions,
     .override = configure_transactions,
     .begin_client = begin_txn_client,

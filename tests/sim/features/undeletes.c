@@ -72,13 +72,7 @@ static void report_undeletes(struct cluster *cluster, struct seed_run *run)
 }
 
 const struct sim_feature with_undeletes = {
-    "undeletes",
-    15,
-    .skiff_level = SKIFF_LEVEL_SAFE_DELETION,
-    .draw = draw_undeletes,
-    .tick = allow_deletions,
-    .look = look_at_deletions,
-    .report = report_undeletes,
+    "undeletes", 15, .draw = draw_undeletes, .tick = allow_deletions, .look = look_at_deletions, .report = report_undeletes,
 };
 
 static struct replica_info describe_kept(const struct replica_manager *manager, const struct disk_log *kept)

@@ -23,7 +23,6 @@ install_release() {
   build_released "$last_release" || skip_all "$why_not"
   copy_example_inventory
   set_variable skiff_binary "$released"
-  set_variable skiff_tool_binary "$tools/skiff"
   play "--check --diff on empty hosts" site.yml --check --diff
   same "it shows three configs and writes nothing" 3 "$(grep -c '^+node.id=' "$work/played")$(files_of_skiff 1)"
   play "the last release is installed on three hosts" site.yml
@@ -37,7 +36,6 @@ upgrade() {
   before=$("$released" --version | cut -d' ' -f2)
   today=$("$tools/skiff" --version | cut -d' ' -f2)
   unset_variable skiff_binary
-  unset_variable skiff_tool_binary
   plan_roll
   refused "site.yml replaces no program" "Only upgrade.yml replaces it" site.yml
   jam "$second"

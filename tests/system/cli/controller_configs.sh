@@ -15,13 +15,16 @@ configure_roles 3 2 2
 controllers=$(sed -n 's/^controller.quorum.voters=//p' "$work/cluster/0/server.properties" | sed 's/[0-9]*@//g')
 says "a wrong first level ends the start" 'initial.features: group.version must be from 0 to 1.* status 1' \
   timeout 60 "$tools/skiff" server --config "$work/cluster/0/server.properties" --override initial.features=group.version=2
-for node in 0 1; do echo initial.features=skiff.version=4,metadata.version=29 >>"$work/cluster/$node/server.properties"; done
+says "so does a skiff.version below the lowest" 'initial.features: .*only from skiff.version 9 on: remove skiff.version=8.* status 1' \
+  timeout 60 "$tools/skiff" server --config "$work/cluster/0/server.properties" --override initial.features=skiff.version=8
+says "and a lost node that has no id" 'upgrade.lost.nodes=1,two: write node ids.* status 1' \
+  timeout 60 "$tools/skiff" server --config "$work/cluster/0/server.properties" --override upgrade.lost.nodes=1,two
+for node in 0 1; do echo initial.features=transaction.version=1,metadata.version=29 >>"$work/cluster/$node/server.properties"; done
 for node in 0 1 2; do must "node $node starts" cluster restart $node; done
 must "a topic" await 60 broker topics --create --if-not-exists --topic t
 
-says "groups have no settings below level 5" 'need skiff.version 5.* status 1' broker configs --alter --group g --add-config consumer.session.timeout.ms=50000
 says "metadata.version goes down" 'downgraded to 25. status 0' controller features downgrade --feature metadata.version=25
-says "one command raises all" 'from 25 to 30.*from 4 to 9. transaction.version .* 0 to 2. group.version .* 0 to 1. share.version .* 0 to 2. streams.version .* 0 to 1. status 0' broker features upgrade
+says "one command raises all" 'from 25 to 30.*transaction.version .* 1 to 2. status 0' broker features upgrade
 must "a feature is switched off" controller features disable --feature group.version
 says "and stays off" '^Nothing to raise' broker features upgrade
 

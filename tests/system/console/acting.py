@@ -2,10 +2,9 @@
 """The node checks a login once and then acts for the user: brokers, controllers and registries see that user and the visitor's address."""
 
 import os
-import shutil
 
 from caller import logged_in, tls_context
-from rig import check, eventually, finish, matches, same, write
+from rig import check, eventually, finish, same, write
 from secured import PLAIN_USERS, Visitor, act_as, is_in_memory, secured_cluster, status_at_registry
 
 HOME, AWAY, PROXY = "127.0.0.2", "127.0.0.4", "127.0.0.3"
@@ -85,29 +84,7 @@ def only_nodes():
     same("a ticket counts unchanged, and only at its node", [200, 401, 401], statuses)
 
 
-def before_the_upgrade():
-    for each in cluster.nodes:
-        each.stop()
-        shutil.rmtree(each.settings["log.dirs"])
-        each.settings["initial.features"] = "skiff.version=8"
-    cluster.start()
-    cluster.run("topics", "--create", "--topic", "t", "--replica-assignment", "0,1")
-    cluster.run("user", "create", "ann", "--password-file", write("password", PASSWORD))
-    add_acl("ann", "--topic", "t", "--operation", "Write")
-    ann = visit("ann", HOME, PASSWORD)
-    check("below skiff.version 9 the node logs in with the password", eventually(lambda: sends(ann) == [200, 200]))
-    check("also at the registry", eventually(lambda: ann.ask("/schemas/register?name=t-value", {"schema": '"int"'})[0] == 200))
-    add_acl("ann", "--topic", "t", "--operation", "Write", "--deny", "--host", AWAY)
-    check("but not for a user with an ACL for a host", eventually(lambda: sends(ann) == [403, 403]))
-    error = Visitor(node).send_login({"user": "ann", "password": PASSWORD})[1]["error"]
-    matches("whose login is refused with the remedies", "skiff cluster upgrade.*admin.http.login.without=address", error)
-    cluster.run("cluster", "upgrade", "--yes")
-    check("after the upgrade the session goes on", eventually(lambda: sends(ann) == [200, 200]))
-    same("and the ACL holds", [403, 403], sends(visit("ann", AWAY, PASSWORD)))
-    same("the audit log tells the own node from another", ACTORS, {line["via"] for line in cluster.audit(api="Produce", address=AWAY)})
-
-
-for part in hosts, passwords, only_nodes, before_the_upgrade:
+for part in hosts, passwords, only_nodes:
     part()
 for each in cluster.nodes:
     each.stop()

@@ -13,7 +13,7 @@ from node_process import Node
 from rig import AUTHORIZER, check, eventually, finish, jaas, matches, properties, reserve_port, same, tool
 
 HTTP = reserve_port()
-SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN", "initial.features": "skiff.version=7",
+SETTINGS = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN", "initial.features": "transaction.version=1",
             "sasl.jaas.config": jaas("Plain", user_app="x"), "log.flush.policy": "os"}
 APP = properties("app.properties", {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
                                     "sasl.jaas.config": jaas("Plain", username="app", password="x")})
@@ -57,15 +57,12 @@ def lacking_rights():
 
 
 def upgrade():
-    all_show("an unfinished upgrade", "upgrade is not finished: skiff.version is 7")
-    matches("so does health", "upgrade is not finished", skiff("health"))
     nodes[2].stop()
-    shows("finishing it warns of a node that is down", lambda: skiff("cluster upgrade --dry-run"),
+    shows("an upgrade warns of a node that is down", lambda: skiff("cluster upgrade --dry-run"),
           r"(?s)node\(s\) 2 have not answered.*[1-9] partition\(s\) are under-replicated")
     nodes[2].start()
     skiff("cluster wait --node 2 --timeout 60s")
-    matches("finishing it says that there is no way back", "no way back", skiff("features upgrade"))
-    all_show("none afterwards", "", "upgrade is not finished")
+    matches("and says that there is no way back", "no way back", skiff("features upgrade"))
 
 
 def groups():

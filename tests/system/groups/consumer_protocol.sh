@@ -14,8 +14,8 @@ coordinator() { describe --state | sed -n 's/.*(\([0-9]\)).*/\1/p'; }
 page() { curl -fsS --noproxy '*' "http://$(http_of "$(coordinator)")/$1"; }
 
 switching_on() {
-  matches "an older cluster refuses, and says what to do" '^35 .*skiff features upgrade' "$(member refusal)"
-  must "the features are raised" run features upgrade
+  matches "without the feature the cluster refuses" '^35 ' "$(member refusal)"
+  must "the feature is raised" run features upgrade --feature group.version=1
   must "a topic" run topics --create --topic events --partitions 4
   must "the group gets settings" run configs --alter --entity-type groups --entity-name readers \
     --add-config consumer.heartbeat.interval.ms=7000,consumer.assignment.interval.ms=0
@@ -76,7 +76,7 @@ ending() {
 }
 
 # kcat sends its LeaveGroup once, so the coordinator must not move back at that moment.
-start_cluster 3 --set initial.features=skiff.version=4 --set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0 \
+start_cluster 3 --set initial.features=group.version=0 --set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0 \
   --set admin.http.listener=127.0.0.1:0 --set auto.leader.rebalance.enable=false
 switching_on
 upgrading

@@ -13,8 +13,8 @@ coordinator() { describe --state | sed -n 's/.*(\([0-9]\)).*/\1/p'; }
 page() { curl -fsS --noproxy '*' "http://$(http_of "$(coordinator)")/$1"; }
 
 switching_on() {
-  matches "an older cluster refuses, and says what to do" '^35 .*skiff features upgrade' "$(member refusal a)"
-  must "the features are raised" run features upgrade
+  matches "without the feature the cluster refuses" '^35 ' "$(member refusal a)"
+  must "the feature is raised" run features upgrade --feature streams.version=1
   check "a topology must not read Kafka's own topics" await 30 shows '^130 .*__consumer_offsets' member refusal a counting __consumer_offsets
   matches "nor have a bad name" '^130 Topic names a/b are not valid' "$(member refusal a counting a/b)"
   must "the group gets settings" run configs --alter --entity-type groups --entity-name counting \
@@ -68,7 +68,7 @@ ending() {
   check "it finds the offset" shows '^counting +words +0 +0 +0 +0 +c ' describe
 }
 
-start_cluster 3 --set offsets.topic.num.partitions=1 --set initial.features=skiff.version=6 --set num.shards=2 \
+start_cluster 3 --set offsets.topic.num.partitions=1 --set initial.features=streams.version=0 --set num.shards=2 \
   --set admin.http.listener=127.0.0.1:0 --set auto.leader.rebalance.enable=false \
   --set group.streams.min.heartbeat.interval.ms=200 --set group.streams.heartbeat.interval.ms=200
 switching_on

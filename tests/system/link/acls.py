@@ -104,10 +104,6 @@ west.run("topics", "--delete", "--topic", "payroll")
 check("the controller's purge of a deleted topic is audited", eventually(lambda: is_audited("purged topic payroll")))
 
 edit(east, "--add", "allow eve topic *")
-north = Cluster("north", settings={**SETTINGS, "initial.features": "skiff.version=8"}).start()
-north.create_link("all", east, "--topic * --acls")
-becomes("a link of all topics copies them as they are, also at level 8", acls_of(east), north)
-
 south = Cluster("south", settings=SETTINGS).start()
 south.create_link("all", east, "--topic * --acls")
 edit(east, "--add", "allow joe topic shop.*", "allow kim topic shop.*")
@@ -124,7 +120,6 @@ becomes("or widened", REST | {"allow eve topic *", "allow kim topic shop.carts",
 edit(east, "--remove", "allow joe topic shop.*", "allow kim topic shop.*")
 
 MANY = "".join(f"- {{principal: 'User:u', topic: t{i}, operations: [Describe], deny: {i % 2 == 0}}}\n" for i in range(11000))
-north.stop()
 east.run("apply", write("many.yaml", "acls:\n" + MANY))
 check("more ACLs than one change may have arrive in rounds", eventually(lambda: acls_of(south) == acls_of(east)))
 east.run("apply", write("none.yaml", "acls: []\n"), "--prune", "--yes")

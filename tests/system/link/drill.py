@@ -131,18 +131,6 @@ east.write("many", batch("c"), partition=1)
 assert west.has_copy_of(east, "many", 1)
 same("it wrote nothing, so nothing is set aside", before, count_set_aside())
 
-# ---- offsets that were copied before the cluster knew their origin ----
-upgraded = Cluster("upgraded", settings={"initial.features": "skiff.version=8"}).start()
-east.commit("rewound", "drill.in", 5)
-upgraded.create_link("dr", east, "--topic drill.in")
-assert eventually(lambda: upgraded.committed("rewound", "drill.in")[0] == 5)
-upgraded.run("features", "upgrade")
-for _ in range(2):  # the round that was under way may have begun at level 8
-    upgraded.await_copy("dr", east)
-east.commit("rewound", "drill.in", 2)
-check("an offset from level 8 follows the source down", eventually(lambda: upgraded.committed("rewound", "drill.in")[0] == 2))
-upgraded.stop()
-
 # ---- a drill is undone, but the source has made the topic again ----
 east.commit("remade", "remade.in", 4)
 await_moment("remade", "remade", 4)

@@ -88,8 +88,8 @@ must "it serves" await 30 "$probe" ready 1 "$(address_of 0)"
 must "the broker joins" cluster restart 1 --wait
 check "the topic is back" await 30 has_records kept 5
 
-# ---- At skiff.version 8, the old metadata calls a replica in sync that has fallen behind since ----
-begin_again 3 1 --set initial.features=skiff.version=8 --set min.insync.replicas=1
+# ---- The old metadata calls a replica in sync that has fallen behind since ----
+begin_again 3 1 --set min.insync.replicas=1
 must "a topic on both brokers" "$tools/skiff" topics --bootstrap-server "$bootstrap" --create --topic kept --replica-assignment 1:2
 must "with records" write kept 1 5
 for node in 0 1 2; do cluster pause "$node" && cp -a "$(data_of "$node")/controller" "$work/copy$node" && cluster resume "$node"; done

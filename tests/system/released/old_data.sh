@@ -13,6 +13,7 @@ open_data() { # NAME
   must "$1: its data is unpacked" tar -C "$work/cluster" -xzf "$data"
   for node in 0 1 2; do must "$1: node $node starts on it" cluster restart "$node"; done
   must "$1: clients can produce" await 60 "$probe" ready 3 ${bootstrap//,/ }
+  check "$1: it runs at skiff.version 9" shows '^skiff.version +9 ' "$tools/skiff" features describe -b "$bootstrap"
   check "$1: clients see what they saw then" diff "$expected" <(print_contents "$bootstrap")
   # Leaderships move while the nodes join, and a plain producer may then write its record twice.
   check "$1: it takes new records" eval "echo new | kcat -b $bootstrap -P -t trimmed -p 0 -X enable.idempotence=true"

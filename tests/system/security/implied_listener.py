@@ -44,6 +44,7 @@ def new_cluster_with_passwords() -> None:
 
 def nodes_that_are_no_super_users() -> None:
     cluster = zookeeper_cluster("anonymous", "PLAINTEXT", OPEN_ACLS)
+    strangers = []
     check(
         "anonymous nodes come back after a full stop, if the authorizer allows everyone",
         is_healthy(cluster.start()) and survives_full_stop(cluster),
@@ -55,7 +56,9 @@ def nodes_that_are_no_super_users() -> None:
         check(f"{node.name} rejoins with TLS between brokers, before the others have it", node.start())
         if node is cluster.nodes[0]:
             matches("doctor says who keeps its ports open", OPEN_PORTS + r" \(broker [12] has PLAINTEXT", ask_doctor(cluster))
+            strangers = [each for each in connect_strangers(cluster)[1:2] if answers_stranger(each)]
     check("the ports close when the last one has it", eventually(lambda: open_ports(cluster) == 0))
+    same("also for a connection that was open", [False], [answers_stranger(each) for each in strangers])
     users = [word for node in cluster.nodes for word in ("--allow-principal", f"User:CN={node.name}")]
     same("an ACL makes them nodes", 0, cluster.try_to("acls", "--add", "--cluster", *users, "--allow-principal", "User:ANONYMOUS")[0])
     check("they come back by the ACLs that they last knew", survives_full_stop(cluster))
@@ -81,47 +84,20 @@ def change_scram_password(cluster: Cluster) -> None:
     check("after a change in place, the log names the cause", eventually(lambda: "through a second user" in last.log()[last.log_start :]))
 
 
-def upgraded_cluster() -> None:
+def cluster_with_scram() -> None:
     scram = {
         "sasl.enabled.mechanisms": "SCRAM-SHA-256",
         "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
         "sasl.jaas.config": jaas("Scram", username="ops", password="pw"),
     }
-    cluster = zookeeper_cluster(
-        "scram", "SASL_PLAINTEXT", {**scram, **OPEN_ACLS, "super.users": "User:ops", "initial.features": "skiff.version=8"}
-    )
+    cluster = zookeeper_cluster("scram", "SASL_PLAINTEXT", {**scram, **OPEN_ACLS, "super.users": "User:ops"})
     check(
         "nodes with SCRAM form a cluster before their user is stored, and come back",
         is_healthy(cluster.start()) and survives_full_stop(cluster),
     )
-    strangers = connect_strangers(cluster)
-    check("at level 8 the ports serve nodes without a login", all(map(answers_stranger, strangers)))
-    matches("the log says until when", "WARN.*let anybody in .*skiff cluster upgrade", cluster.nodes[1].log())
-    matches("and so does doctor", OPEN_PORTS + r"\s+cure +[^\n]*skiff cluster upgrade", ask_doctor(cluster))
-    same("the level is raised", 0, cluster.try_to("cluster", "upgrade", "--yes")[0])
-    check("the ports close without a restart", eventually(lambda: open_ports(cluster) == 0))
+    check("the ports serve no stranger", eventually(lambda: open_ports(cluster) == 0))
     matches("which doctor sees", "ok +node 0, the controller's port", ask_doctor(cluster))
-    check("also for connections that were open", not any(map(answers_stranger, strangers)))
-    check("the nodes come back after a full stop", survives_full_stop(cluster))
     change_scram_password(cluster)
-    cluster.kill()
-
-
-def upgrade_with_wrong_password() -> None:
-    cluster = zookeeper_cluster("typo", "SASL_PLAINTEXT", {**PLAIN, "initial.features": "skiff.version=8"}, 2)
-    upgrade = ["features", "upgrade", "--feature", "skiff.version=9"]
-    typo = jaas("Plain", username="ops", password="typo", user_ops="pw")
-    second = cluster.nodes[1]
-    second.settings["sasl.jaas.config"] = typo
-    cluster.nodes[0].start()  # so that it is the active controller
-    check("at level 8 a node with a wrong password joins", second.start() and is_healthy(cluster))
-    matches("doctor names it", r"warning +node 1, its login at the active controller has failed", ask_doctor(cluster))
-    matches("the level is not raised", "Could not upgrade.*reaches controller 0 only without them", cluster.try_to(*upgrade)[1])
-    second.stop()
-    second.settings["sasl.jaas.config"] = PLAIN["sasl.jaas.config"]
-    second.start()
-    same("it is when the password is corrected", 0, cluster.try_to(*upgrade)[0])
-    check("and the cluster goes on", eventually(lambda: open_ports(cluster) == 0) and is_healthy(cluster))
     cluster.kill()
 
 
@@ -148,8 +124,7 @@ def meeting_at_port_of_controller() -> None:
 
 new_cluster_with_passwords()
 nodes_that_are_no_super_users()
-upgraded_cluster()
-upgrade_with_wrong_password()
+cluster_with_scram()
 single_node()
 meeting_at_port_of_controller()
 finish()

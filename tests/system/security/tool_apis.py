@@ -1,5 +1,5 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
-"""The private APIs of Skiff's tools and their released forms: who may ask, before a login, and with malformed bodies."""
+"""The private APIs of Skiff's tools: who may ask, before a login, and with malformed bodies."""
 
 import kmsg
 import wire_cases
@@ -12,7 +12,6 @@ DENIED, INVALID, NO_SUCH_LINK = 31, 42, 91
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 READ, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 3, 7, 8, 10
 OF_BROKER, OF_TOPIC, OF_GROUP = 1, 2, 3
-MARKS = {"NodeFacts": "doctor", "ListConnections": "connections", "ReadHistory": "history"}
 TOOL = {"ClientSoftwareName": "skiff-cli", "ClientSoftwareVersion": "1"}
 RIGHTS = {
     "nobody": [],
@@ -37,16 +36,9 @@ def connect(user, listener="SASL"):
     return logged_in(node.ports[listener], user, "x")
 
 
-def ask_released(caller, api, request):
-    mark = {**TOOL, "ClientSoftwareVersion": MARKS[api]} if api in MARKS else {}
-    return caller.ask(*TOOL_APIS[api], {**mark, **request})
-
-
 def expect(name, api, request, view, expected, listener="SASL"):
-    """`expected` has the view of the response for each user. It must be the same in both forms."""
-    private = {user: view(connect(user, listener).ask(api, TOOL_APIS[api][1], request)) for user in expected}
-    released = {user: view(ask_released(connect(user, listener), api, request)) for user in expected}
-    same(f"{api}: {name}", (expected, expected), (private, released))
+    """`expected` has the view of the response for each user."""
+    same(f"{api}: {name}", expected, {user: view(connect(user, listener).ask(api, TOOL_APIS[api][1], request)) for user in expected})
 
 
 def by_user(*values):
@@ -101,8 +93,6 @@ def check_reports():
     expect("the facts of both shards need the right", "NodeFacts", {}, facts, by_user(nothing, (True, 2, False), (True, 2, True), nothing))
     expect("a controller's findings, too", "NodeFacts", {}, facts, by_user(nothing, nothing, (True, 0, True), nothing), "CONTROLLER")
     expect("needs Describe", "ListConnections", {}, connections, by_user((DENIED, False), (0, True), (0, True), (DENIED, False)))
-    listed = ask_released(connect("viewer"), "ListConnections", {})["SkiffConnections"]
-    check("a released tool can tell its own connection", "skiff-cli connections" in [each["Software"] for each in listed], listed)
 
 
 def check_history():
@@ -133,14 +123,11 @@ def check_links():
     expect("an urgent one needs Alter", "QueryLinks", {"SkiffLink": protobuf((3, 1))}, error_of, by_user(DENIED, DENIED, 0, DENIED))
     expect("any shard number is taken", "QueryLinks", {"SkiffLink": b"", "SkiffShard": -1}, error_of, {"viewer": 0})
     expect("a malformed query", "QueryLinks", garbage, error_of, {"operator": INVALID})
-    for api in ("ChangeLink", "UpdateFeatures"):
-        change, features = (
-            relay(KEYS[api], 0, update(**resync)),
-            relay(KEYS[api], 0, update(FeatureUpdates=[{"Feature": "x"}], **resync)),
-        )
-        expect(f"relaying {api} needs Alter", "QueryLinks", change, error_of, by_user(DENIED, DENIED, 0, DENIED))
-        expect("and no change of features passes", "QueryLinks", features, error_of, {"operator": INVALID})
-    for key in (KEYS["DeleteTopics"], KEYS["Metadata"] + 65536, 20202):
+    change = relay(KEYS["ChangeLink"], 0, update(**resync))
+    with_features = relay(KEYS["ChangeLink"], 0, update(FeatureUpdates=[{"Feature": "x"}], **resync))
+    expect("relaying ChangeLink needs Alter", "QueryLinks", change, error_of, by_user(DENIED, DENIED, 0, DENIED))
+    expect("and no change of features passes", "QueryLinks", with_features, error_of, {"operator": INVALID})
+    for key in (KEYS["DeleteTopics"], KEYS["UpdateFeatures"], KEYS["Metadata"] + 65536, 20202):
         expect(f"key {key} is not relayed", "QueryLinks", relay(key, 0), error_of, {"operator": INVALID})
     for listener in ("SASL", "CONTROLLER"):
         expect(f"needs Alter at {listener}", "ChangeLink", resync, error_of, by_user(DENIED, DENIED, NO_SUCH_LINK, DENIED), listener)
@@ -157,9 +144,6 @@ def check_refusals():
             frames = frame, frame[:-1], header(api, 77) + b"\0"
             closed = [is_closed(caller, each) for caller, each in zip(callers, frames, strict=True)]
             same(f"{api} at {listener} is refused before a login, cut short, and in an unknown version", [True] * 3, closed)
-        plain = Caller(node.ports[listener]).ask("ApiVersions", 4, {**TOOL, "ClientSoftwareName": "other"})
-        told = [ask_released(Caller(node.ports[listener]), api, {}) for api in MARKS]
-        same("before a login a released form is a plain ApiVersions", [plain] * len(MARKS), told)
 
 
 logins = jaas("Plain", username="admin", password="x", **{"user_" + user: "x" for user in ["admin", *USERS]})
@@ -186,6 +170,6 @@ check_history()
 check_links()
 check_refusals()
 node.stop()
-for denied in ("ListConnections", "ApiVersions", "QueryLinks", "DescribeCluster", "ChangeLink", "UpdateFeatures"):
+for denied in ("ListConnections", "QueryLinks", "ChangeLink"):
     matches(f"the audit log has the denied {denied}", denied, read("audit.log"))
 finish()

@@ -102,20 +102,8 @@ END_TEST
 
 static void store(int64_t gap_start, int64_t gap_end, int64_t unsure_end)
 {
-    copy_take_stored(&copy, &(Skiff__LinkedPartition){.gap_start = gap_start, .gap_end = gap_end, .unsure_end = unsure_end}, true);
+    copy_take_stored(&copy, &(Skiff__LinkedPartition){.gap_start = gap_start, .gap_end = gap_end, .unsure_end = unsure_end});
 }
-
-START_TEST(an_overtaken_copy_is_stuck_where_no_gap_can_be_stored)
-{
-    copy_take_range(&copy, (struct source_range){.start = 5, .log_end = 9, .epoch_end = -1});
-    ck_assert(copy.fault == LINK_OVERTAKEN && copy.fault_offset == 5 && !copy.wanted_gap_end);
-    const char *advice = "`skiff link failover dr --topic orders` keeps";
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    ck_assert(strstr(link_fault_text(&arena, "dr", "orders", copy.fault, copy.end, copy.fault_offset), advice));
-    arena_deinit(&arena);
-}
-END_TEST
 
 START_TEST(a_gap_ends_at_the_first_batch_or_at_the_start)
 {
@@ -165,19 +153,20 @@ START_TEST(a_gap_needs_the_same_history_and_room_for_markers)
     ck_assert(!copy.fault);
     copy_check_gap_room(&copy, 3);
     ck_assert(copy.fault == LINK_OVERTAKEN && !copy.wanted_gap_end);
+    LOCAL_ARENA(arena, SIZE_MAX);
+    const char *advice = "`skiff link failover dr --topic orders` keeps";
+    ck_assert(strstr(link_fault_text(&arena, "dr", "orders", copy.fault, copy.end, copy.fault_offset), advice));
 }
 END_TEST
 
 START_TEST(missed_tombstones_are_stored_before_the_copy_goes_on)
 {
-    bool stores_losses = _i;
-    copy_take_stored(&copy, NULL, stores_losses);
+    copy_take_stored(&copy, NULL);
     copy.caught_up_us = -2000;
     copy.source_end = 20;
     (void)add_batch(8, 5, "x");
     ck_assert(take_fetch().size == 0 && copy_is_halted(&copy));
-    ck_assert_int_eq(copy.fault, stores_losses ? LINK_NO_FAULT : LINK_MISSED_TOMBSTONES);
-    if (!stores_losses) return;
+    ck_assert_int_eq(copy.fault, LINK_NO_FAULT);
     ck_assert_int_eq(copy.wanted_unsure_end, 20);
     store(0, 0, 20);
     (void)add_batch(8, 5, "x");
@@ -203,7 +192,7 @@ END_TEST
 
 START_TEST(a_time_in_the_future_does_not_hide_missed_tombstones)
 {
-    copy_take_stored(&copy, NULL, true);
+    copy_take_stored(&copy, NULL);
     copy.doubts_time = true;
     copy.source_end = _i ? copy.end : 20;
     copy_note_progress(&copy, 0);
@@ -222,12 +211,11 @@ int main(void)
                                  TEST(the_epoch_decides_if_the_last_batch_is_compacted),
                                  TEST(a_gap_that_no_segment_can_span_is_filled),
                                  TEST(a_cut_batch_waits_and_an_impossible_offset_is_corrupt),
-                                 TEST(an_overtaken_copy_is_stuck_where_no_gap_can_be_stored),
                                  TEST_LOOP(a_gap_ends_at_the_first_batch_or_at_the_start, 0, 4),
                                  TEST(no_gap_joins_the_copy_to_a_restored_source),
                                  TEST(a_gap_is_filled_once_it_is_stored),
                                  TEST_LOOP(a_gap_needs_the_same_history_and_room_for_markers, 0, 2),
-                                 TEST_LOOP(missed_tombstones_are_stored_before_the_copy_goes_on, 0, 2),
+                                 TEST(missed_tombstones_are_stored_before_the_copy_goes_on),
                                  TEST(a_last_batch_that_is_compacted_away_asks_for_a_comparison),
                                  TEST_LOOP(a_time_in_the_future_does_not_hide_missed_tombstones, 0, 2)};
     return check_main("copy", tests, COUNT_OF(tests), copy_first_batch, NULL);

@@ -24,7 +24,6 @@ static void begin_step(enum verdict_step step)
     PB_ADD(&arena, link, groups, pb_lend("*"));
     verdict_deinit(&verdict);
     verdict_init(&verdict, &arena, step, link, 0);
-    verdict.knows_origins = true;
     verdict.is_source_known = step <= STEP_PROMOTION || step == STEP_FOLLOW;
     topic = verdict_add_topic(&verdict, "in", 2);
     topic->is_selected = topic->is_in_step = true;

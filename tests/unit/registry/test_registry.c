@@ -594,10 +594,8 @@ START_TEST(normalized_references_have_no_order)
 {
     SAYS("POST /subjects/a/versions", PLAIN, "{'id':1}");
     SAYS("POST /subjects/b/versions", PLAIN, "{'id':1}");
-    request.may_have_old_nodes = _i;
-    SAYS("POST /subjects/c/versions?normalize=true", REFERRING(b, a), "{'id':2}");
+    SAYS(_i ? "POST /subjects/c/versions" : "POST /subjects/c/versions?normalize=true", REFERRING(b, a), "{'id':2}");
     SAYS("GET /schemas/ids/2", NULL, _i ? REFERRING(b, a) : REFERRING(a, b));
-    request.may_have_old_nodes = false;
     SAYS("POST /subjects/c/versions?normalize=true", REFERRING(a, b), "{'id':2}");
     SAYS("POST /subjects/c/versions?normalize=true", REFERRING(b, a), "{'id':2}");
 }
@@ -664,12 +662,7 @@ START_TEST(each_member_of_a_config_has_its_effect)
     SAYS("POST /subjects/odd/versions", odd, "42201");
     SAYS("POST /subjects/json/versions", JSON("{`type`:`object`}"), "{'id':1}");
     SAYS("POST /subjects/json/versions", wider, "409");
-    for (size_t i = 0; i < COUNT_OF(CONFIGS); i++) {
-        request.may_have_old_nodes = true;
-        REFUSES("PUT /config", CONFIGS[i], "42205", "skiff.version 8");
-        request.may_have_old_nodes = false;
-        SHOWS("PUT /config", CONFIGS[i], "{");
-    }
+    for (size_t i = 0; i < COUNT_OF(CONFIGS); i++) SHOWS("PUT /config", CONFIGS[i], "{");
     SAYS("POST /subjects/odd/versions", odd, "{'id':2}");
     SAYS("POST /subjects/json/versions", wider, "{'id':3}");
     SAYS("POST /subjects/json/versions", JSON("{`properties`:{`n`:{`type`:`number`}}}"), "409");

@@ -253,7 +253,14 @@ static enum request_progress refuse_first_watches(void *controller, struct reque
     return REQUEST_DONE;
 }
 
-static bool is_watched_by_all(void *controller) { return watch_is_kept_by_all(controller); }
+static bool is_watched_by_all(void *controller)
+{
+    const struct controller_node *node = controller;
+    const struct image_broker *broker = NULL;
+    for (uint32_t at = 0; (broker = image_next_broker(&node->image, &at));)
+        if (broker->id != node->config.raft.node_id && !reach_is_watching(&node->reach, broker->id, env_now_us(node->env))) return false;
+    return true;
+}
 
 /* A node whose certificate is refused sees the same: its connection closes without an answer. */
 START_TEST(a_node_watches_a_controller_that_has_refused_its_first_connections)

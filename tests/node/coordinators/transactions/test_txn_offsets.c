@@ -114,15 +114,6 @@ START_TEST(a_commit_is_dropped_if_its_connection_closes_during_the_verification)
 }
 END_TEST
 
-START_TEST(nothing_is_written_below_skiff_version_5)
-{
-    struct fixture *f = begin_with_group(SETTINGS UNVERIFIED "initial.features=skiff.version=4\n", 1);
-    CHECK_EQ(commit_in_txn(f, 4, (struct txn_writer){5000, 0}, 1), KAFKA_UNSUPPORTED_VERSION);
-    CHECK_EQ(replica_at(f, 0, OFFSETS_TOPIC).log_end, 0);
-    fixture_end(f);
-}
-END_TEST
-
 static void restart_group_coordinator(struct fixture *f)
 {
     struct sim_node *node = f->nodes[go_to_leader(f, OFFSETS_TOPIC)].host.node;
@@ -195,7 +186,6 @@ int main(void)
         TEST(t_890_a_commit_outside_a_transaction_is_refused),
         TEST(t_890_a_marker_during_the_verification_refuses_the_commit),
         TEST(a_commit_is_dropped_if_its_connection_closes_during_the_verification),
-        TEST(nothing_is_written_below_skiff_version_5),
         TEST_LOOP(g_offdur_staged_offsets_outlive_the_coordinator, 0, 2),
         TEST(a_marker_in_doubt_takes_effect_when_it_is_committed),
         TEST_LOOP(g_offdur_an_offset_outlives_aborts_in_a_log_that_is_kept_small, 0, 2),

@@ -269,7 +269,7 @@ START_TEST(a_directory_that_fails_during_recovery_keeps_its_logs_for_a_later_sta
     CHECK(rig_settle(rig));
     rig_cut_power(rig, SIM_DISK_DROP_ALL);
     (_i ? sim_disk_fail_writes : sim_disk_fail_reads)(rig->host.node, 1);
-    CHECK(rig_start(rig) && rig->claims.has_unread && rig->claims.directory_count == 1);
+    CHECK(rig_start(rig) && rig->claims.has_offline && rig->claims.directory_count == 1);
     CHECK(!rig_stop_clean(rig));
     rig_cut_power(rig, SIM_DISK_DROP_ALL);
     check_one_whole_log(rig);
@@ -331,7 +331,7 @@ START_TEST(the_original_is_kept_if_its_copy_does_not_recover)
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);
     /* 0: a closed segment, which becomes suspect. 1: the open one, at which the log is cut. */
     if (_i < 2) sim_disk_write(rig->host.node, _i == 0 ? COPIED_SEGMENT : "/other/topic-0/00000000000000000002.log", "", 0);
-    CHECK(rig_recover(rig) && (_i < 2 ? rig->claims.damaged_count == (size_t)_i : rig->claims.has_unread));
+    CHECK(rig_recover(rig) && (_i < 2 ? rig->claims.damaged_count == (size_t)_i : rig->claims.has_offline));
     CHECK_EQ(count_directories(rig, "-stray"), 1);
     rig_destroy(rig);
 }
@@ -342,7 +342,7 @@ START_TEST(a_deleted_original_is_kept_while_the_target_is_unread)
     struct rig *rig = move_until_renamed(true);
     set_path_fault(rig, "/other", ERR_IO);
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);
-    CHECK(rig_recover(rig) && rig->claims.has_unread);
+    CHECK(rig_recover(rig) && rig->claims.has_offline);
     CHECK_EQ(count_directories(rig, "-delete"), 1);
     fault.err = ERR_OK;
     rig_cut_power(rig, SIM_DISK_KEEP_ALL);

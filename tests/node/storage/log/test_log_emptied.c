@@ -404,12 +404,28 @@ START_TEST(q_lost_an_empty_candidate_with_an_old_epoch_checkpoint_keeps_its_end)
 }
 END_TEST
 
+/* So that the leader can get records that nobody else has, from the first one on. */
+static void allow_leader_acks(struct fixture *f)
+{
+    const struct image_topic *topic = fixture_topic(f, 0, "events");
+    struct records records;
+    struct partition_state state;
+    partition_state_of(broker_node_image(f->nodes[0].broker), topic, 0, &state);
+    state.leader_acks = LEADER_ACKS_ON;
+    state.partition_epoch++;
+    records_init(&records);
+    records_add_partition_change(&records, topic->id, 0, &state);
+    fixture_commit_records(f, &records);
+    sim_run_for(f->sim, SIM_SECOND);
+}
+
 /* The other history has records at our offset, but of an epoch before ours: no part of it is ours. The same where some of our records are
  * left, all of which must go. */
 START_TEST(a_log_begins_anew_behind_a_longer_history_of_an_older_epoch)
 {
-    struct fixture *f = fixture_create_nodes(ALONE_WITHOUT_CONSENT, 3);
+    struct fixture *f = fixture_create_nodes("broker.demotion.enable=false", 3);
     fixture_create_topic_on(f, "events", (int32_t[]){1, 0}, 2);
+    allow_leader_acks(f);
     sim_node_pause(f->nodes[0].host.node);
     fixture_fill(f, "events", 1, 7, fixture_batch("value")); /* nobody else has them */
     sim_node_crash(f->nodes[1].host.node, SIM_CRASH_PROCESS);

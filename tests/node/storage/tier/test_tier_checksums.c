@@ -65,16 +65,6 @@ START_TEST(a_store_without_redundancy_can_be_read_back_all_the_same)
 }
 END_TEST
 
-/* Older nodes refuse an index with a field that they do not know. */
-START_TEST(below_level_9_no_segment_counts_as_verified)
-{
-    begin_with_checksums(SIM_CHECKSUMS_VERIFIED, 1, "initial.features=skiff.version=8");
-    produce_and_offload(10);
-    ck_assert_uint_eq(downloads_of(0), 1);
-    fixture_end(f);
-}
-END_TEST
-
 /* Segments have seven batches, and chunks three. Only the leader closes its first segment early. Between two deletions the follower
  * forgets what it has found. */
 START_TEST(a_follower_whose_segments_end_inside_chunks_downloads_nothing)
@@ -153,7 +143,6 @@ int main(void)
     const struct test tests[] = {
         TEST_LOOP(o_seen_only_a_store_that_verifies_checksums_saves_the_downloads, 0, SIM_CHECKSUMS_KINDS),
         TEST(a_store_without_redundancy_can_be_read_back_all_the_same),
-        TEST(below_level_9_no_segment_counts_as_verified),
         TEST(a_follower_whose_segments_end_inside_chunks_downloads_nothing),
         TEST(o_seen_a_replica_with_other_bytes_than_the_store_downloads_them),
         TEST_LOOP(o_seen_a_damaged_segment_is_copied_again_whatever_the_store_does_with_checksums, 0, (int)COUNT_OF(CHANGES)),

@@ -71,7 +71,6 @@ static void report_admin(struct cluster *cluster, struct seed_run *run)
 const struct sim_feature with_admin = {
     "admin",
     20,
-    .skiff_level = SKIFF_LEVEL_TRANSACTIONS,
     .state_size = sizeof(struct admin_model),
     .draw = draw_admin,
     .configure = configure_rack,

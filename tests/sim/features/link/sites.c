@@ -96,7 +96,6 @@ const struct sim_feature with_standby = {
     2,
     .excluded = WITH(OS_FLUSH) | WITH(LINK_SOURCE),
     .has_coordinator = true,
-    .skiff_level = SKIFF_LEVEL_STANDBY,
     .state_size = sizeof(struct sites *),
     .operate = operate_standby,
     .is_settled = is_standby_settled,

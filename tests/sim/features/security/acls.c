@@ -148,7 +148,6 @@ static void report_acls(struct cluster *cluster, struct seed_run *run)
 const struct sim_feature with_acls = {
     "acls",
     15,
-    .skiff_level = SKIFF_LEVEL_SECURITY,
     .state_size = sizeof(struct acls),
     .draw = draw_acls,
     .configure = configure_acls,

@@ -227,7 +227,6 @@ static void report_tls(struct cluster *cluster, struct seed_run *run)
 const struct sim_feature with_tls = {
     "tls",
     15,
-    .skiff_level = SKIFF_LEVEL_SECURITY,
     .state_size = sizeof(struct tls_feature),
     .draw = draw_tls,
     .configure = configure_tls,

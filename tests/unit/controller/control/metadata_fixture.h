@@ -5,6 +5,7 @@
 
 #include "common/mem.h"
 #include "controller/control/cluster_control.h"
+#include "controller/control/log_reports.h"
 #include "controller/control/replication_control.h"
 #include "controller/control/topic_control.h"
 #include "controller/metadata/replay.h"
@@ -22,6 +23,7 @@ struct meta {
     struct arena arena;
     struct records records;
     struct control control;
+    struct log_reports reports;
     struct buf **log; /* every batch, [i] at index i + 1 */
     uint32_t log_count, log_capacity;
     void (*before_batch)(struct meta *meta, struct slice batch); /* optional */
@@ -36,6 +38,7 @@ static inline void meta_init(struct meta *meta, uint64_t seed)
     prng_init(&meta->prng, seed);
     arena_init(&meta->arena, SIZE_MAX);
     records_init(&meta->records);
+    log_reports_init(&meta->reports);
     meta->control = (struct control){
         .image = &meta->image, .settings = &meta->settings, .prng = &meta->prng, .arena = &meta->arena, .records = &meta->records};
 }
@@ -44,6 +47,7 @@ static inline void meta_deinit(struct meta *meta)
 {
     for (uint32_t i = 0; i < meta->log_count; i++) buf_unref(meta->log[i]);
     mem_free(meta->log);
+    log_reports_deinit(&meta->reports);
     records_deinit(&meta->records);
     arena_deinit(&meta->arena);
     image_delta_deinit(&meta->delta);
@@ -170,6 +174,27 @@ static inline enum heartbeat_wish meta_heartbeat(struct meta *meta, int32_t id, 
     cluster_heartbeat(&meta->control, &request, wish, &response);
     meta_commit(meta);
     return wish;
+}
+
+/* The broker says where its log of partition 0 ends, which may lead to an election. */
+static inline void meta_report_log(struct meta *meta, const char *name, int32_t broker_id, int64_t end_offset)
+{
+    const struct image_topic *topic = image_topic_by_name(&meta->image, slice_str(name));
+    Skiff__LogReport log = SKIFF__LOG_REPORT__INIT;
+    Skiff__ReportLogsRequest request = SKIFF__REPORT_LOGS_REQUEST__INIT;
+    struct uuid id = topic->id;
+    log.topic_id = pb_uuid_data(&id);
+    log.leader_epoch = topic->partitions->leader_epoch;
+    log.last_epoch = end_offset > 0 ? 0 : -1;
+    log.end_offset = end_offset;
+    request.broker_id = broker_id;
+    request.broker_epoch = image_broker_get(&meta->image, broker_id)->epoch;
+    request.logs = &(Skiff__LogReport *){&log};
+    request.n_logs = 1;
+    log_reports_add(&meta->reports, &meta->image, &request, 0);
+    meta->control.logs = &meta->reports;
+    replication_elect_reported(&meta->control, &request);
+    meta_commit(meta);
 }
 
 /* Registers and unfences the brokers 0 to count - 1, with log.flush.policy=fsync. */

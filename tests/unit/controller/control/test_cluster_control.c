@@ -92,6 +92,7 @@ START_TEST(b_epoch_crash_without_fsync_proves_nothing_but_a_clean_mark_does)
     meta_register(&meta, &claim, PREVIOUS_IS_GONE);
     ck_assert(!is_in_isr_or_elr("own", 1));
     meta_heartbeat(&meta, 1, false, false);
+    meta_report_log(&meta, "own", 1, 10);
     ck_assert_int_eq(meta_partition(&meta, "own", 0)->leader, 1);
     ck_assert(meta_partition(&meta, "own", 0)->recovering);
     claim.incarnation = 4, claim.is_clean = true, claim.written_epoch = image_broker_get(&meta.image, 1)->epoch;

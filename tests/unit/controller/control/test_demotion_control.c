@@ -15,8 +15,6 @@ static int64_t now_us;
 static void setup(void)
 {
     meta_init(&meta, 11);
-    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_DEMOTION);
-    meta_commit(&meta);
     demotions_init(&demotions, 1000, now_us);
 }
 

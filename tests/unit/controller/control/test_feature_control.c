@@ -1,4 +1,4 @@
-/* Features that depend on skiff.version, the lowering of metadata.version, and the levels of a new cluster. */
+/* The lowering of features, and the levels of a new cluster. */
 #include "controller/control/feature_control.h"
 #include "tests/support/suite.h"
 #include "tests/unit/controller/control/metadata_fixture.h"
@@ -50,28 +50,14 @@ static void expect_levels(uint32_t skiff, uint32_t transaction, uint32_t group)
     ck_assert_uint_eq(image_feature_level(&meta.image, FEATURE_GROUP), group);
 }
 
-START_TEST(an_old_controller_keeps_the_new_features_off)
+/* A node that has metadata starts with such a setting, and may later found a cluster with empty nodes. */
+START_TEST(skiff_version_never_goes_below_the_lowest_level)
 {
-    meta.control.controllers.level = 4;
-    found("initial.features=");
-    ck_assert(!UPDATE(LEVEL(FEATURE_TRANSACTION, 1, UP)));
-    ck_assert(!UPDATE(LEVEL(FEATURE_GROUP, 1, UP), LEVEL(FEATURE_SKIFF, 5, UP)));
-    expect_levels(4, 0, 0);
-    meta.control.controllers.level = 5;
-    ck_assert(UPDATE(LEVEL(FEATURE_SKIFF, 5, UP)));
-    expect_levels(5, 2, 1);
-}
-END_TEST
-
-START_TEST(a_level_that_the_operator_chose_stays)
-{
-    found("initial.features=skiff.version=4");
-    ck_assert(UPDATE(LEVEL(FEATURE_TRANSACTION, 1, UP), LEVEL(FEATURE_GROUP, 0, UP), LEVEL(FEATURE_SKIFF, 5, UP)));
-    ck_assert(UPDATE(LEVEL(FEATURE_SKIFF, 5, UP)));
-    expect_levels(5, 1, 0);
+    found("initial.features=skiff.version=4,group.version=0");
+    expect_levels(SKIFF_LEVEL_MIN, 2, 0);
     ck_assert(UPDATE(LEVEL(FEATURE_TRANSACTION, 0, DOWN)));
-    ck_assert(!UPDATE(LEVEL(FEATURE_SKIFF, 4, DOWN)));
-    expect_levels(5, 0, 0);
+    ck_assert(!UPDATE(LEVEL(FEATURE_GROUP, 1, UP), LEVEL(FEATURE_SKIFF, 8, DOWN)));
+    expect_levels(SKIFF_LEVEL_MIN, 0, 0);
 }
 END_TEST
 
@@ -90,18 +76,17 @@ END_TEST
 START_TEST(wrong_first_levels_are_refused)
 {
     static const char *const wrong[] = {"group.version",      "group.version=",  "x=1",
-                                        "metadata.version=0", "skiff.version=3", "group.version=1,skiff.version=4"};
+                                        "metadata.version=0", "skiff.version=0", "skiff.version=10"};
     char reason[SETTING_REASON_MAX];
     for (size_t i = 0; i < COUNT_OF(wrong); i++) ck_assert_msg(!feature_check_initial(slice_str(wrong[i]), reason), "%s", wrong[i]);
-    ck_assert(feature_check_initial(slice_str("group.version=0,skiff.version=4"), reason));
+    ck_assert(feature_check_initial(slice_str("group.version=0,skiff.version=9"), reason));
 }
 END_TEST
 
 int main(void)
 {
     const struct test tests[] = {
-        TEST(an_old_controller_keeps_the_new_features_off),
-        TEST(a_level_that_the_operator_chose_stays),
+        TEST(skiff_version_never_goes_below_the_lowest_level),
         TEST(metadata_version_is_lowered_as_far_as_in_kafka),
         TEST(wrong_first_levels_are_refused),
     };

@@ -117,16 +117,6 @@ START_TEST(names_values_and_subscriptions_are_bounded)
 }
 END_TEST
 
-/* An older node would stop at the record. */
-START_TEST(nothing_is_stored_below_the_level)
-{
-    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_STORAGE);
-    meta_commit(&meta);
-    ck_assert_int_eq(set(GROUP, "g", INTERVAL, "1"), KAFKA_UNSUPPORTED_VERSION);
-    ck_assert_int_eq(set(METRICS, "m", "metrics", "*"), KAFKA_UNSUPPORTED_VERSION);
-}
-END_TEST
-
 START_TEST(a_snapshot_keeps_both_kinds_apart)
 {
     struct writer bytes = {0};
@@ -146,7 +136,6 @@ int main(void)
         TEST(a_group_has_its_own_value_within_the_bounds_of_the_node),
         TEST(values_are_checked_alone_and_together),
         TEST(names_values_and_subscriptions_are_bounded),
-        TEST(nothing_is_stored_below_the_level),
         TEST(a_snapshot_keeps_both_kinds_apart),
     };
     return check_main("group_settings", tests, COUNT_OF(tests), setup, teardown);

@@ -59,8 +59,6 @@ static enum kafka_error end_link(const uint64_t *seen)
 static void begin_link(void)
 {
     meta_init(&meta, 1);
-    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_STANDBY);
-    meta_commit(&meta);
     meta_start_brokers(&meta, 1);
     ck_assert_int_eq(meta_create_topic(&meta, "t", 1, 1, 1), KAFKA_NONE);
     change_topic(LINK_CREATE, LINK_CUTTING, 55);

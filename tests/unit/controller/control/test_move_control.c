@@ -179,10 +179,6 @@ START_TEST(an_upgraded_cluster_waits_for_the_switch)
     meta_commit(&meta);
     ck_assert(!move_has_work(&meta.image, NULL));
     set("", "balancer.enable", "true");
-    input.has_old_brokers = true;
-    decide();
-    ck_assert_uint_eq(moving(), 0);
-    input.has_old_brokers = false;
     finish();
     ck_assert_int_eq(replicas_on(3), 9);
 }

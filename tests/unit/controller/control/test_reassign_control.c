@@ -352,55 +352,22 @@ START_TEST(leaders_are_elected_when_asked_for)
 }
 END_TEST
 
-static void report_log(struct log_reports *reports, int32_t broker_id, int64_t end_offset)
-{
-    const struct image_topic *topic = image_topic_by_name(&meta.image, SLICE_LITERAL("t"));
-    Skiff__LogReport log = SKIFF__LOG_REPORT__INIT;
-    Skiff__ReportLogsRequest request = SKIFF__REPORT_LOGS_REQUEST__INIT;
-    struct uuid id = topic->id;
-    log.topic_id = pb_uuid_data(&id);
-    log.leader_epoch = topic->partitions->leader_epoch;
-    log.end_offset = end_offset;
-    request.broker_id = broker_id;
-    request.broker_epoch = image_broker_get(&meta.image, broker_id)->epoch;
-    request.logs = &(Skiff__LogReport *){&log};
-    request.n_logs = 1;
-    log_reports_add(reports, &meta.image, &request, 0);
-}
-
-START_TEST(an_unclean_election_on_request_needs_no_report_at_an_older_level)
-{
-    const struct image_partition *p = partition_on(IDS(0, 1));
-    records_add_feature(&meta.records, "skiff.version", SKIFF_LEVEL_FLUSH_POLICY - 1);
-    meta_commit(&meta);
-    for (int32_t id = 1; id >= 0; id--) meta_fence(&meta, id);
-    meta_heartbeat(&meta, 1, false, false);
-    ck_assert_int_eq(p->leader, NO_LEADER);
-    ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_NONE);
-    ck_assert_int_eq(p->leader, 1);
-}
-END_TEST
-
 START_TEST(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas)
 {
     const struct image_partition *p = partition_on(IDS(0, 1, 2));
-    struct log_reports reports;
-    log_reports_init(&reports);
-    meta.control.logs = &reports;
     for (int32_t id = 2; id >= 0; id--) meta_fence(&meta, id);
     for (int32_t id = 1; id <= 2; id++) meta_heartbeat(&meta, id, false, false);
-    report_log(&reports, 1, 10);
+    meta_report_log(&meta, "t", 1, 10);
     ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
     if (_i)
         meta_fence(&meta, 2);
     else
-        report_log(&reports, 2, 20);
+        meta_report_log(&meta, "t", 2, 20);
     ck_assert_int_eq(elect(ELECTION_PREFERRED), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
     ck_assert_int_eq(p->leader, NO_LEADER);
     ck_assert_int_eq(elect(ELECTION_UNCLEAN), KAFKA_NONE);
     ck_assert_int_eq(p->leader, _i ? 1 : 2);
     ck_assert(p->recovering);
-    log_reports_deinit(&reports);
 }
 END_TEST
 
@@ -467,32 +434,6 @@ START_TEST(feature_levels_are_changed_within_what_all_support)
     ck_assert_int_eq(update_feature("metadata.version", 29, 2), KAFKA_INVALID_UPDATE_VERSION);
     ck_assert_int_eq(update_feature("skiff.version", 1, 3), KAFKA_INVALID_UPDATE_VERSION);
     ck_assert_int_eq(update_feature("no.such.version", 1, 1), KAFKA_INVALID_UPDATE_VERSION);
-}
-END_TEST
-
-/* An older node would stop at records that it does not know. */
-START_TEST(an_older_level_writes_nothing_that_it_lacks)
-{
-    const struct image_partition *p = partition_on(IDS(0, 1));
-    records_add_feature(&meta.records, "skiff.version", 1);
-    meta_commit(&meta);
-    int32_t ids[] = {2};
-    struct alter_partition_reassignments_request_partitions partition = {.replicas = ids, .replicas_count = 1};
-    struct alter_partition_reassignments_request_topics topic = {
-        .name = SLICE_LITERAL("t"), .partitions = &partition, .partitions_count = 1};
-    struct alter_partition_reassignments_request request = {.topics = &topic, .topics_count = 1};
-    struct alter_partition_reassignments_response response = {0};
-    reassign_partitions(&meta.control, &request, &response);
-    ck_assert_int_eq(response.error_code, KAFKA_UNSUPPORTED_VERSION);
-    struct unregister_broker_response unregistered = {0};
-    cluster_unregister_broker(&meta.control, 4, &unregistered);
-    ck_assert_int_eq(unregistered.error_code, KAFKA_UNSUPPORTED_VERSION);
-    struct create_topics_request_configs priority = {.name = SLICE_LITERAL("disk.priority"), .value = SLICE_LITERAL("low")};
-    ck_assert_int_eq(config_check_new_topic(&meta.control, SLICE_LITERAL("logs"), &priority, 1, topic_defaults_find(&meta.control)).error,
-                     KAFKA_UNSUPPORTED_VERSION);
-    ck_assert_uint_eq(meta_commit(&meta), 0);
-    expect(image_replicas(p), IDS(0, 1));
-    ck_assert_int_eq(update_feature("skiff.version", 2, 1), KAFKA_NONE);
 }
 END_TEST
 
@@ -569,12 +510,10 @@ int main(void)
         TEST(wrong_reassignments_are_refused),
         TEST(internal_topics_get_more_replicas_as_brokers_join),
         TEST(leaders_are_elected_when_asked_for),
-        TEST(an_unclean_election_on_request_needs_no_report_at_an_older_level),
         TEST_LOOP(an_unclean_election_on_request_needs_the_reports_of_all_running_replicas, 0, 2),
         TEST(b_epoch_a_broker_is_unregistered_and_epochs_go_on),
         TEST(q_leader_a_broker_with_the_only_complete_copy_stays_registered),
         TEST(feature_levels_are_changed_within_what_all_support),
-        TEST(an_older_level_writes_nothing_that_it_lacks),
         TEST(a_quota_is_changed_once_in_an_entry),
         TEST(quotas_are_stored_and_shown),
     };

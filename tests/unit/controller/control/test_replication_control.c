@@ -47,11 +47,6 @@ START_TEST(q_policy_the_rule_os_ends_only_through_pending_and_without_an_elr)
 {
     int32_t leader = 0;
     const struct image_partition *p = one_partition(3, &leader);
-    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_FLUSH_POLICY - 1);
-    meta_commit(&meta);
-    ck_assert_int_eq(propose_rule(p, FLUSH_OS), KAFKA_INVALID_REQUEST);
-    records_add_feature(&meta.records, FEATURE_SKIFF, SKIFF_LEVEL_FLUSH_POLICY);
-    meta_commit(&meta);
     ck_assert_int_eq(propose_rule(p, FLUSH_PENDING), KAFKA_NONE);
     ck_assert_msg(p->flush_rule == FLUSH_FSYNC && p->leader_epoch == 0, "these nodes have flushed everything");
     ck_assert(propose_rule(p, FLUSH_OS) == KAFKA_NONE && p->leader_epoch == 1);
@@ -82,6 +77,7 @@ START_TEST(p_isr_below_min_isr_those_who_leave_stay_eligible)
     meta_heartbeat(&meta, third, false, false);
     ck_assert_int_eq(p->leader, NO_LEADER);
     meta_heartbeat(&meta, second, false, false);
+    meta_report_log(&meta, "t", second, 10);
     ck_assert_int_eq(p->leader, second);
     ck_assert_uint_eq(p->isr_count, 1);
     ck_assert(has(image_elr(p), leader));
@@ -99,6 +95,9 @@ START_TEST(q_leader_never_out_of_isr_and_elr_unless_allowed)
     meta_fence(&meta, leader);
     ck_assert_int_eq(p->leader, NO_LEADER);
     ck_assert(has(image_elr(p), leader));
+    meta_report_log(&meta, "t", second, 10);
+    meta_report_log(&meta, "t", image_replicas(p).ids[2], 5);
+    ck_assert_int_eq(p->leader, NO_LEADER);
     replication_balance(&meta.control, true, 100);
     ck_assert_uint_eq(meta_commit(&meta), 0);
     records_add_config(&meta.records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, "t", "unclean.leader.election.enable", "true");
@@ -139,6 +138,8 @@ START_TEST(q_leader_unclean_elections_follow_the_file_unless_metadata_says_other
     struct alter shrink = {.broker_id = leader, .leader_epoch = -1, .partition_epoch = -1, .isr = {leader}, .isr_count = 1};
     ck_assert_int_eq(meta_alter(&meta, "t", 0, &shrink), KAFKA_NONE);
     meta_fence(&meta, leader);
+    meta_report_log(&meta, "t", second, 10);
+    meta_report_log(&meta, "t", image_replicas(p).ids[2], 5);
     snprintf(text, sizeof text, "unclean.leader.election.enable=%s\n", CASES[_i].file);
     config_init(&file, NULL, NULL);
     ck_assert_int_eq(config_load(&file, "test", slice_str(text)), ERR_OK);

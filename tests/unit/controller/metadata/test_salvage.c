@@ -31,6 +31,7 @@ static void start_broker(int32_t id, bool is_flushing)
                           .is_flushing = is_flushing};
     ck_assert_int_eq(meta_register(&meta, &claim, PREVIOUS_IS_GONE).error, KAFKA_NONE);
     ck_assert_int_eq(meta_heartbeat(&meta, id, false, false), HEARTBEAT_UNFENCE);
+    meta_report_log(&meta, "t", id, id == survivor ? 10 : 0);
 }
 
 START_TEST(a_survivor_in_sync_is_waited_for_even_where_unclean_elections_were_allowed)
@@ -38,7 +39,7 @@ START_TEST(a_survivor_in_sync_is_waited_for_even_where_unclean_elections_were_al
     records_add_config(meta.control.records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_BROKER, "", "unclean.leader.election.enable", "true");
     meta_commit(&meta);
     salvage();
-    start_broker(lost[0], true);
+    for (int i = 0; i < 2; i++) start_broker(lost[i], true);
     ck_assert_int_eq(partition->leader, NO_LEADER);
     start_broker(survivor, true);
     ck_assert_int_eq(partition->leader, survivor);

@@ -369,7 +369,7 @@ static struct cost cost_of_stop(struct disks *disks)
     ck_assert_int_eq(disks_close(disks), ERR_OK);
     struct cost cost = take_cost();
     disks->has_registered = true; /* otherwise a start after a crash leaves no mark */
-    ck_assert(disks_mark_clean(disks, 0));
+    ck_assert(disks_mark_clean(disks));
     end_lab_process(disks);
     return cost;
 }

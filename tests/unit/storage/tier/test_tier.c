@@ -293,14 +293,10 @@ static bool propose_owner(struct image_store_owner wanted)
     return meta_commit(&meta) > 0;
 }
 
-START_TEST(o_owner_only_the_next_proposal_counts_and_only_from_its_level)
+START_TEST(o_owner_only_the_next_proposal_counts)
 {
     struct image_store_owner first = {.sequence = 1, .owner_id = 7, .generation = 4, .token = 9};
     begin_with_tier();
-    image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_TIERS);
-    salvage_store_owner(&meta.image);
-    ck_assert(!propose_owner(first) && meta.image.store_owner.sequence == 0);
-    image_set_feature(&meta.image, FEATURE_SKIFF, SKIFF_LEVEL_SAFE_DELETION);
     ck_assert(propose_owner(first) && !propose_owner(first));
     ck_assert(!propose_owner((struct image_store_owner){.sequence = 2, .owner_id = 8, .generation = 5}));
     ck_assert(!propose_owner((struct image_store_owner){.sequence = 2, .owner_id = 7, .generation = 3}));
@@ -322,7 +318,7 @@ int main(void)
         TEST(o_whole_only_the_leader_of_the_current_epoch_commits),
         TEST(a_late_or_senseless_request_takes_nothing_back),
         TEST(o_tidy_the_metadata_names_a_deleted_topic_until_it_is_cleared),
-        TEST(o_owner_only_the_next_proposal_counts_and_only_from_its_level),
+        TEST(o_owner_only_the_next_proposal_counts),
     };
     return check_main("tier", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -22,7 +22,6 @@ skiff_acls: none
 
 skiff_binary: "{{ role_path }}/../../../../build/release/skiff"
 skiff_package: ""
-skiff_tool_binary: ""
 
 skiff_topics: []
 skiff_cluster_file: ""

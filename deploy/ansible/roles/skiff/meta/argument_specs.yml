@@ -76,9 +76,6 @@ argument_specs:
       skiff_package:
         description: A .deb on the control machine, installed instead of skiff_binary.
         type: str
-      skiff_tool_binary:
-        description: A current program that checks settings and asks the cluster. Only needed to install 0.1.0, which can do neither.
-        type: str
       skiff_cluster_file:
         description: A file for `skiff apply` on the control machine, with topics, users, ACLs and quotas.
         type: str

@@ -58,10 +58,6 @@
   ansible.builtin.include_tasks: stage.yml
   when: skiff_found.staged != skiff_source.stat.checksum
 
-- name: Stage the tool
-  ansible.builtin.copy: {src: "{{ skiff_tool_binary }}", dest: "{{ skiff_tool }}", mode: "0755"}
-  when: skiff_tool_binary | length > 0
-
 - name: Stage the tool's credentials
   ansible.builtin.template: {src: client.properties.j2, dest: "{{ skiff_stage }}/client.properties", mode: "0600"}
   diff: false
@@ -71,7 +67,7 @@
 # A node only warns of a setting that it does not know. Here that is an error, since nobody would read the warning.
 - name: Validate the settings
   ansible.builtin.shell:
-    cmd: "{{ skiff_staged_program }} --version && {{ skiff_tool }} server --check-config /dev/stdin"
+    cmd: "{{ skiff_staged_program }} server --check-config /dev/stdin"
     stdin: "{{ skiff_config }}"
   register: skiff_validation
   failed_when: skiff_validation.rc != 0 or 'there is no setting' in skiff_validation.stderr

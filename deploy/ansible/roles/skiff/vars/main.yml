@@ -7,8 +7,7 @@ skiff_drop_in_path: /etc/systemd/system/skiff.service.d/ansible.conf
 # The stage holds the program that is to be installed, so that it can check the settings while the old one runs.
 skiff_stage: /usr/local/lib/skiff
 skiff_staged_program: "{{ skiff_stage }}/usr/bin/skiff"
-skiff_tool: "{{ skiff_stage ~ '/tool' if skiff_tool_binary else skiff_staged_program }}"
-skiff_client: "env SKIFF_COMMAND_CONFIG={{ skiff_stage ~ '/client.properties' if skiff_client_settings else '' }} {{ skiff_tool }}"
+skiff_client: "env SKIFF_COMMAND_CONFIG={{ skiff_stage ~ '/client.properties' if skiff_client_settings else '' }} {{ skiff_staged_program }}"
 skiff_package_checksum_path: "{{ skiff_stage }}/installed-package.sha1"
 
 # Marks let a later run go on where one stopped. The first two are in /run because a reboot also restarts the node.
@@ -59,6 +58,5 @@ skiff_bootstrap: "{{ (skiff_brokers | map(attribute='address') + skiff_found.add
 skiff_directories: "{{ skiff_data_dirs + [skiff_settings.get('metadata.log.dir')] | select }}"
 
 # Read from the results of tasks.
-skiff_version: "{{ skiff_validation.stdout | default('') | regex_search('[0-9][^ \n]*') }}"
 skiff_problems: "{{ lookup('ansible.builtin.template', 'problems.j2') | default('', true) | trim }}"
 skiff_member: "{{ (skiff_listing.stdout | from_json).nodes | selectattr('id', '==', skiff_self.id) | first | default({}) }}"
