@@ -31,7 +31,7 @@
  *     CANDIDATE -> LEADER           raft_become_leader            raft_election.c: tally
  *
  * Invariants of one node, which raft_invariants.c checks after each step. In brackets: the rule of the whole cluster that needs it
- * (docs/internals/invariants.md).
+ * (tests/INVARIANTS.md).
  *     R1  The term and the commit index never decrease, and the vote does not change within a term (R-EPOCH, R-VOTE).
  *     R2  Nobody is told of a vote or of an entry before it is durable here: such messages are in send_after_persist (R-DUR, R-VOTE).
  *     R3  A leader never removes an entry of its log (R-APPEND).

@@ -1,8 +1,8 @@
 #!/bin/bash
-# docs/internals/invariants.md agrees with the code: each id that stands anywhere is explained there, and is used by a test that the page names.
+# tests/INVARIANTS.md agrees with the code: each id that stands anywhere is explained there, and is used by a test that the page names.
 set -u
 cd "$(dirname "$0")/../.." || exit 2
-page=docs/internals/invariants.md
+page=tests/INVARIANTS.md
 bad=0
 check() { # WHAT WRONG: what is wrong, or nothing
   if [ -z "$2" ]; then echo "ok - $1"; else echo "not ok - $1; not so:" $2; bad=1; fi

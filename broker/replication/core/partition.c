@@ -1,7 +1,7 @@
 /* One replica of one partition. See partition.h.
  *
  * Invariants. partition_invariants() checks P1, P3 and P4 after every step, partition_step() P5. In brackets: the rule of
- * docs/internals/invariants.md.
+ * tests/INVARIANTS.md.
  *  P1  log_start <= high_watermark <= log_end; log_start <= durable_end <= log_end.
  *  P2  The leader's high watermark moves only when the committed ISR has min.insync.replicas members. Then it moves at most to
  *      the least offset up to which every member of the maximal ISR holds the log. It never moves back. A follower's moves

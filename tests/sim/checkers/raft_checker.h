@@ -1,7 +1,7 @@
 /* The safety of Raft, watched from outside: what every replica says after every event, compared with what it said before, with what the
  * others said, and with what was ever committed. Costs O(what changed), by a rolling hash of each log's prefix.
  *
- * Checked (docs/internals/invariants.md):
+ * Checked (tests/INVARIANTS.md):
  *     R-ELEC     at most one leader in a term, over the whole history; a restarted leader never leads the same term again
  *     R-VOTE     a counted vote was durable, and is the only one of that (directory, term)
  *     R-EPOCH    a durable term never decreases, not across a restart either

@@ -1,4 +1,4 @@
-/* The rules for idempotent producers (I-DUP and others in docs/internals/invariants.md), against a small model and one by one; saved state.
+/* The rules for idempotent producers (I-DUP and others in tests/INVARIANTS.md), against a small model and one by one; saved state.
  */
 #include "broker/storage/log/producer_state.h"
 #include "common/prng.h"
