@@ -133,7 +133,7 @@ struct raft_config {
     struct uuid proposed_cluster_id; /* used if this node has the lowest id among the founders */
     int64_t heartbeat_us;            /* between two heartbeats of a leader */
     int64_t election_timeout_us;     /* controller.quorum.election.timeout.ms: the longest round of votes */
-    int64_t fetch_timeout_us;        /* controller.quorum.fetch.timeout.ms: silence after which a follower campaigns and a leader resigns */
+    int64_t fetch_timeout_us;        /* silence after which a follower campaigns and a leader resigns */
     size_t message_bytes_max;        /* entries or snapshot bytes of one message; a larger entry travels alone */
     int64_t trailing_entries;        /* entries kept behind a snapshot, for followers that are a little behind */
 };
