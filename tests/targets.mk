@@ -28,7 +28,7 @@ check test: export CK_FORK := no
 check test: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=5
 check: ## install what is missing, build, and run the tests
 	@$(call PREPARE,tests)
-	@STORE_TOOLS=build/asan tests/run.py $(CHECK_RUN) $(ON_ASAN) $(CHECK_RUN_ASAN) \
+	@tests/run.py $(CHECK_RUN) $(ON_ASAN) $(CHECK_RUN_ASAN) \
 	  $(call after,MODE=asan check-build) $(call IN_ASAN,$(UNIT_QUICK) $(CHECK_C)) $(SIM_RUN_ASAN) \
 	  $(call after,MODE=release release-tests) $(SIM_RUN_RELEASE) $(subst $(B)/,build/release/,$(UNIT_SLOW))
 
@@ -38,16 +38,17 @@ test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
 
 # ---- the long tests ------------------------------------------------------------------------------------------------------------------
 # Each group is LONG_NAME: builds, and the programs that need them. Builds run in the order in which these groups first name them.
+# Two cores have eight slots for scripts.
 LONG_GROUPS := system deploy containers sim mutants upgrade static threads soak compat clients model costs
 
-LONG_system = $(ON_RELEASE) $(SYSTEM_RUN) TEST_SLOTS=4 $(SCALE_RUN) $(ON_ASAN) $(SYSTEM_RUN_ASAN)
+LONG_system = $(ON_RELEASE) $(SYSTEM_RUN) TEST_SLOTS=8 $(DEMANDING_RUN) $(ON_ASAN) $(SYSTEM_RUN_ASAN)
 
 ON_PACKAGES = $(call after,MODE=release deb dist image $(DEPLOY_NEEDS))
 LONG_deploy = $(ON_PACKAGES) $(DEPLOY_RUN)
-LONG_containers = $(ON_PACKAGES) TEST_SLOTS=4 $(CONTAINERS_RUN)
+LONG_containers = $(ON_PACKAGES) TEST_SLOTS=4 $(CONTAINERS_RUN) $(ON_PACKAGES) TEST_SLOTS=8 $(KUBERNETES_RUN)
 LONG_costs = $(ON_PACKAGES) SKIFF_SERVER=$(PACKAGED) tests/bench/instructions.py
 
-LONG_upgrade = $(call after,MODE=release deb dist image released-build) $(DEPLOY_RUN_RELEASED) $(UPGRADE_RUN)
+LONG_upgrade = $(call after,MODE=release deb dist image released-build) $(UPGRADE_RUN)
 
 LONG_static = $(call after,MODE=release static packages) TEST_SLOTS=2 $(STATIC_RUN)
 
@@ -60,7 +61,7 @@ LONG_soak = $(ON_TSAN) TEST_SLOTS=2 $(SOAK_RUN)
 
 # Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.
 WITH_KAFKA = $(ON_RELEASE) TEST_SLOTS=2 KAFKA_NODE_OPTS=-XX:TieredStopAtLevel=1
-LONG_compat = $(ON_RELEASE) TEST_SLOTS=4 $(ORACLE_RUN) $(WITH_KAFKA) $(COMPAT_RUN)
+LONG_compat = $(ON_RELEASE) TEST_SLOTS=8 $(ORACLE_RUN) $(WITH_KAFKA) $(COMPAT_RUN)
 LONG_clients = $(ON_RELEASE) TEST_SLOTS=4 $(SUITES_RUN) $(WITH_KAFKA) $(CLIENTS_RUN)
 
 LONG_OUTPUT := build/long

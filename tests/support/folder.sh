@@ -102,4 +102,4 @@ if ((${#programs[@]} == 0)); then
 fi
 ((${#asan[@]} == 0)) || make --no-print-directory MODE=asan "${asan[@]}"
 ((${#release[@]} == 0)) || make --no-print-directory MODE=release "${release[@]}"
-STORE_TOOLS=build/asan exec tests/run.py "${programs[@]}"
+exec tests/run.py "${programs[@]}"

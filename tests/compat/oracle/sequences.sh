@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # sequences.sh [--slow-flush] [OPTIONS of `oracle.py compare`]: Skiff and Kafka respond alike to random sequences, and a planted difference
 # is found. With --slow-flush, each flush of Skiff takes 15 ms, so a request can meet records that are acknowledged but not flushed.
-# alone
 # shellcheck disable=SC2154,SC2034 # what lib.sh has
 . "$(dirname "${BASH_SOURCE[0]}")/../beside_kafka.sh"
 here=$root/tests/compat/oracle

@@ -20,18 +20,22 @@ class Slots(NamedTuple):
 
 
 def sort_longest_first(programs: list[Program], known: dict[str, Seconds]) -> list[Program]:
-    """Builds stay first and in their order. A program that has never run may be long."""
+    """Builds stay first and in their order. Then come the scripts that take most slots. A program that has never run may be long."""
 
     def length(program: Program) -> float:
         if program.kind is Kind.BUILD or program.text not in known:
             return math.inf
         return known[program.text].cpu if program.kind is Kind.COMPUTES else known[program.text].wall
 
-    return sorted(programs, key=lambda program: (program.kind is not Kind.BUILD, -length(program)))
+    return sorted(programs, key=lambda program: (program.kind is not Kind.BUILD, -program.slots, -length(program)))
+
+
+def is_built(program: Program, waiting: list[Program], running: list[Program]) -> bool:
+    return program.needs not in waiting and program.needs not in running
 
 
 def may_start(program: Program, waiting: list[Program], running: list[Program], slots: Slots) -> bool:
-    if program.needs in waiting or program.needs in running:
+    if not is_built(program, waiting, running):
         return False
     kinds = [other.kind for other in running]
     if program.kind is Kind.ALONE:
@@ -41,7 +45,10 @@ def may_start(program: Program, waiting: list[Program], running: list[Program], 
     if program.kind is Kind.COMPUTES:
         return kinds.count(Kind.COMPUTES) < slots.computing
     taken = sum(other.slots for other in running if other.kind is Kind.WAITS)
-    return taken == 0 or taken + program.slots <= slots.waiting
+    if taken > 0 and taken + program.slots > slots.waiting:
+        return False
+    # No script overtakes one that waits for more slots, which would otherwise get them only at the end, when nothing fills the cores.
+    return not any(other.kind is Kind.WAITS and other.slots > program.slots and is_built(other, waiting, running) for other in waiting)
 
 
 def run_all(programs: list[Program], slots: Slots, limit: int, output: Path, on_end: Callable[[Program, Outcome], bool]) -> None:

@@ -107,6 +107,9 @@ check "a list's variable reaches its programs" grep -x 'ok 2 - b c' output.d/WOR
 program exclusive 'mkdir running && ls / >/dev/null && rmdir running && echo ok'
 same "a script that takes all slots runs alone" "6 passed, 0 failed, 0 skipped, status 0" \
   "$(verdict --cores 1 TEST_SLOTS=5 './exclusive '{1..6})"
+rm order
+must "two scripts that take three of four slots, and a light one" run --cores 1 ./short TEST_SLOTS=3 './long 1' './long 2'
+same "the light one does not overtake the second" long "$(head -n 1 order)"
 
 # ---- only the failed programs ----------------------------------------------------------------------------------------
 rm -r output.d builds

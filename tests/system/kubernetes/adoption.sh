@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # The manual's steps on claims that Apache Kafka has written, with the names, folders, owner and node ids of Bitnami's chart.
 . "$(dirname "$0")/../../compat/kafka-env.sh"
 missing=$(kafka_missing) # before the test loses its network

@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # A rollback grants nothing, and ends the job of an upgrade that has timed out. Rendered manifests revoke, too.
 . "$(dirname "$0")/lib.sh"
 

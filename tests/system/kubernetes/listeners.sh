@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # Security for each listener, client certificates in place of passwords, and certificates that the test issues as cert-manager would.
 . "$(dirname "$0")/lib.sh"
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # An upgrade from the released chart, and then upgrades while one of three pods is down.
 . "$(dirname "$0")/lib.sh"
 

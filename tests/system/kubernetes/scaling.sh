@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # From one node to three, five and three again under `skiff verify`, with an operator's mistakes on the way.
 . "$(dirname "$0")/lib.sh"
 

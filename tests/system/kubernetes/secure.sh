@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # TLS, SASL, users and ACLs from secrets, with odd names and passwords, and a renewed certificate under `skiff verify`.
 . "$(dirname "$0")/lib.sh"
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # One node inside another chart.
 . "$(dirname "$0")/lib.sh"
 

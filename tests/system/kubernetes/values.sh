@@ -1,5 +1,4 @@
 #!/usr/bin/env bash
-# alone
 # The remaining values have their effects: storage, resources, racks, tiering, the registry, access from outside and monitoring.
 . "$(dirname "$0")/lib.sh"
 

@@ -1,5 +1,4 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat python3 -B
-# alone
 """Thirty nodes in five racks hold 3,000 partitions with three replicas. load.py writes and reads each of them all the time, and
 `skiff verify` adds a group and transactions. Nodes are killed, a rack is drained, and each node is restarted.
 """

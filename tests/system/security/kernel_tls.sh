@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # TLS that the kernel encrypts. Where the running kernel cannot, the test runs on Debian's own in QEMU, which emulates a machine without a
 # network and shows it this file system read-only.
-# alone: in the emulated machine the tools reach their time limits if other tests take its core
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
 if [[ -e /proc/net/tls_stat ]]; then
   TEST_WORK=$work python3 "$root/tests/system/security/tls.py" kernel

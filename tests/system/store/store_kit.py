@@ -16,7 +16,7 @@ import traceback
 import faulty_s3
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
-TOOLS = os.path.join(ROOT, os.environ.get("STORE_TOOLS", "build/release"))
+TOOLS = os.path.join(ROOT, "build", os.environ.get("SKIFF_BUILD") or "release")
 KEY_ID, SECRET = "KEYID", "very/secret+1"
 
 
