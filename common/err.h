@@ -2,6 +2,8 @@
 #ifndef SKIFF_COMMON_ERR_H
 #define SKIFF_COMMON_ERR_H
 
+#define SNAPPY_MISSING "libsnappy is not installed (Debian package libsnappy1v5)"
+
 enum [[nodiscard]] err {
 #define ERR(name, text) ERR_##name,
 #include "common/err.def"

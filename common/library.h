@@ -15,11 +15,19 @@ struct library {
     const char *file;
     const char *const *names; /* ends with NULL */
     void *functions;          /* a struct with a pointer for each name */
+    bool is_retried;          /* after a failure, each call tries again */
     _Atomic int state;
 };
 const void *library_load(struct library *library);
 /* Fills `functions` at each call, and does not remember a failure. Returns NULL, or what the system's loader says is missing. */
 const char *library_open(const char *file, const char *const *names, void *functions);
+/* `report` is called at the first failure to load each library, on the thread that needed it. Set it before there is a second thread. */
+typedef void library_report_fn(const char *file, const char *reason);
+#ifdef SKIFF_STATIC
+static inline void library_report_failures(library_report_fn *) {}
+#else
+void library_report_failures(library_report_fn *report);
+#endif
 
 #define LIBRARY_POINTER(name) __typeof__(name) *name; // NOLINT(bugprone-macro-parentheses)
 #define LIBRARY_NAME(name)    #name,

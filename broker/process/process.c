@@ -47,6 +47,7 @@
 #include "common/config/review.h"
 #include "common/crc32c.h"
 #include "common/io/io.h"
+#include "common/library.h"
 #include "common/mem.h"
 #include "common/os/os.h"
 #include "common/str.h"
@@ -137,6 +138,13 @@ static void release_lines(struct process *process, enum log_level least)
         mem_free(line->text);
         mem_free(line);
     }
+}
+
+static void log_missing_library(const char *file, const char *reason)
+{
+    struct logger logger = io_stderr_logger(LOG_WARN);
+    log_line(&logger, LOG_WARN, "node", "%s cannot be loaded (%s), so what needs it is refused. Install it, and restart the node", file,
+             reason);
 }
 
 static void on_warning(void *user, const char *line)
@@ -813,6 +821,7 @@ int process_run(const struct server_options *options, const char *tree)
     mem_keep_freed();
     struct process *process = mem_alloc(sizeof *process);
     process->logger = (struct logger){.level = LOG_INFO, .sink = hold_line, .context = process};
+    library_report_failures(log_missing_library);
     process->told_fd = -1;
     (void)snprintf(process->told.tree, sizeof process->told.tree, "%s", tree);
     list_init(&process->held);

@@ -5,9 +5,9 @@
 #include "common/mem.h"
 #include "proto/records/record_walk.h"
 
-#define EXPANSION_MAX        64
-#define DECOMPRESSED_LEAST   ((int64_t)64 << 20)
-#define CONVERTED_MAX        ((size_t)64 << 20) /* the limit for a batch that is compressed again or has schemas, because it is held in memory */
+#define EXPANSION_MAX      64
+#define DECOMPRESSED_LEAST ((int64_t)64 << 20)
+#define CONVERTED_MAX ((size_t)64 << 20) /* the limit for a batch that is compressed again or has schemas, because it is held in memory */
 #define ZSTD_FROM_VERSION    7
 #define FAULTS_MAX           1000
 #define COMPRESSION_OF(head) ((enum compression)((head)[RECORD_BATCH_CRC_FROM + 1] & RECORD_BATCH_COMPRESSION))
@@ -56,10 +56,10 @@ static void rewrite(struct batch_check *check, const struct record_batch *batch,
     }
     head.max_timestamp = check->verdict.max_timestamp;
     enum err err = record_batch_convert(&head, records, codec, level, &check->converted);
-    if (err) {
-        check->verdict =
-            refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "This broker lacks the library for the topic's compression.type.");
-    } else if (check->converted->size > check->rules.bytes_max) {
+    if (err == ERR_NO_SNAPPY) {
+        check->verdict = refuse_checked(KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
+                                        "This broker cannot apply the topic's compression.type, because " SNAPPY_MISSING ".");
+    } else if (err || check->converted->size > check->rules.bytes_max) {
         buf_unref(check->converted);
         check->converted = NULL;
         check->verdict = refuse_checked(KAFKA_MESSAGE_TOO_LARGE,

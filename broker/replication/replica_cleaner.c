@@ -147,8 +147,7 @@ static void tell_uncleanable(const struct running_cleaning *run, enum err err)
     else
         log_line(logger, LOG_ERROR, "cleaner",
                  "%s cannot be compacted and will grow: its batch at offset %lld cannot be read: %s. See docs/use/topics.md#when-it-stops",
-                 name, (long long)run->cleaning.bad_offset,
-                 err == ERR_NOT_FOUND ? "the library of its codec is not installed" : err_text(err));
+                 name, (long long)run->cleaning.bad_offset, err_text(err));
 }
 
 static void count_cleaning(const struct running_cleaning *run, int64_t now_us)

@@ -152,6 +152,10 @@ static void search_time(struct replica_list_offset *request, const struct replic
         wait_for_disk(request, &result.want);
         return;
     }
+    if (err == ERR_NO_SNAPPY) {
+        finish_list_offset(request, KAFKA_UNSUPPORTED_COMPRESSION_TYPE);
+        return;
+    }
     if (err != ERR_OK) {
         replica_on_read_error(request->manager, replica->target, err);
         finish_list_offset(request, KAFKA_KAFKA_STORAGE_ERROR);

@@ -64,8 +64,8 @@ static void scan_records(struct log_scan *scan, struct scan_cursor *cursor, cons
         if (record.offset < cursor->end) offer_record(scan, cursor, batch, &record, NULL);
     }
     bool has_more = scan->result == TAKE_MORE && cursor->position.offset < min_i64(cursor->end, record_batch_next_offset(batch));
-    if (err == ERR_NOT_FOUND) {
-        block_cursor(scan, cursor, "libsnappy is not installed");
+    if (err == ERR_NO_SNAPPY) {
+        block_cursor(scan, cursor, SNAPPY_MISSING);
     } else if (has_more && (err || !record_iterator_is_whole(&records))) {
         record = (struct record){.offset = cursor->position.offset, .timestamp = batch->max_timestamp, .value = batch->bytes};
         offer_record(scan, cursor, batch, &record,

@@ -35,9 +35,13 @@ struct row {
 /* A record is bad only if the registry has answered. Otherwise the table waits. */
 static struct schema_match watch_match(struct row_writer *writer, struct schema_match match)
 {
-    if (match.relation != RELATION_UNKNOWN || match.is_unreadable) return match;
+    const char *missing = match.schema ? value_missing_library(match.schema->type) : NULL; /* good records would become bad rows */
+    if (!missing && (match.relation != RELATION_UNKNOWN || match.is_unreadable)) return match;
     writer->lacks_registry = true;
-    world_fail(writer->round->world, "the schema registry: %s", match.reason);
+    if (missing)
+        world_fail(writer->round->world, "its schema cannot be used: %s", missing);
+    else
+        world_fail(writer->round->world, "the schema registry: %s", match.reason);
     return match;
 }
 

@@ -17,7 +17,7 @@ struct row_writer {
     bool has_failed; /* rows that it has taken are not stored */
 
     struct record_reader *reader;
-    bool lacks_registry;
+    bool lacks_registry;                      /* or a library for a schema */
     const struct record_schema *older_format; /* stands in for the latest schema while one value is read; otherwise NULL */
     struct map bindings, open_files;
     struct row_binding *last_binding;

@@ -10,7 +10,7 @@
 #include <lz4frame.h>
 #define ZSTD_SMALL_LEVEL_MAX 6 /* above it, the tables for a large batch would take up to 250 MB */
 #define ZSTD_TABLE_BITS      19
-#define ZLIB_CONST /* next_in points to const */
+#define ZLIB_CONST           /* next_in points to const */
 #include <zlib.h>
 #include <zstd.h>
 #ifdef SKIFF_STATIC
@@ -102,7 +102,7 @@ static enum err zstd(struct slice in, int32_t level, struct writer *out)
     return ERR_OK;
 }
 
-/* Once loaded, the library stays in the process, so later calls are cheap. */
+/* Loading is retried, so that a moment without a free file descriptor does not refuse all later batches. */
 enum err snappy_load(struct snappy *snappy)
 {
 #ifdef SKIFF_STATIC
@@ -112,7 +112,11 @@ enum err snappy_load(struct snappy *snappy)
     /* In the order of struct snappy. */
     static const char *const functions[] = {"snappy_compress", "snappy_uncompress", "snappy_uncompressed_length",
                                             "snappy_max_compressed_length", NULL};
-    return library_open("libsnappy.so.1", functions, snappy) ? ERR_NOT_FOUND : ERR_OK;
+    static struct snappy loaded;
+    static struct library library = {.file = "libsnappy.so.1", .names = functions, .functions = &loaded, .is_retried = true};
+    if (!library_load(&library)) return ERR_NO_SNAPPY;
+    *snappy = loaded;
+    return ERR_OK;
 #endif
 }
 

@@ -3,7 +3,7 @@
  * Input may be hostile. So memory for the output grows as it is produced, not by the size that the input claims, and the output has a
  * limit.
  *
- * libsnappy is loaded on first use, since it brings libstdc++ into the process. If it is not installed, snappy fails with ERR_NOT_FOUND.
+ * libsnappy is loaded on first use, since it brings libstdc++ into the process. If it is not installed, snappy fails with ERR_NO_SNAPPY.
  * Any thread. */
 #ifndef SKIFF_PROTO_RECORDS_COMPRESSION_H
 #define SKIFF_PROTO_RECORDS_COMPRESSION_H
@@ -22,9 +22,9 @@ const char *compression_name(enum compression type);
 enum err compression_parse(struct slice name, enum compression *out);
 
 /* Appends to `out`. ERR_CORRUPT: damaged input; ERR_LIMIT: the output has more than out_max bytes; ERR_INVALID: unknown codec;
- * ERR_NOT_FOUND: the codec's library is not installed. After an error `out` may hold a part of the output. */
+ * ERR_NO_SNAPPY. After an error `out` may hold a part of the output. */
 enum err compression_decompress(enum compression type, struct slice in, size_t out_max, struct writer *out);
-/* Appends to `out`. ERR_INVALID and ERR_NOT_FOUND as above. */
+/* Appends to `out`. ERR_INVALID and ERR_NO_SNAPPY as above. */
 enum err compression_compress(enum compression type, struct slice in, struct writer *out);
 /* The same with one of Kafka's levels: gzip -1 (the library's default) to 9, lz4 1 to 17, zstd -131072 to 22. The others have no levels. As
  * in Kafka, level 9 of lz4, the default, uses the fast compressor, and all others the thorough one. */

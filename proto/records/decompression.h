@@ -16,7 +16,7 @@ void decompressor_destroy(struct decompressor *d);
 void decompressor_limit_memory(struct decompressor *d, size_t bytes);
 bool decompressor_lacks_memory(const struct decompressor *d);
 
-/* `in` must live until the last read. ERR_INVALID: unknown codec; ERR_NOT_FOUND: its library is not installed; ERR_CORRUPT. */
+/* `in` must live until the last read. ERR_INVALID: unknown codec; ERR_NO_SNAPPY; ERR_CORRUPT. */
 enum err decompressor_begin(struct decompressor *d, enum compression type, struct slice in, size_t out_max);
 /* Reads the next bytes, at most `room`, which must not be 0. *got is 0 at the end. ERR_CORRUPT: damaged input; ERR_LIMIT: the payload has
  * more than out_max bytes in all. */

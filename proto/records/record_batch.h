@@ -126,8 +126,8 @@ struct record_iterator {
     struct buf *decompressed;
     int32_t index; /* of the next record */
 };
-/* ERR_CORRUPT: the compressed data is damaged; ERR_LIMIT: it expands beyond decompressed_max; ERR_INVALID: unknown codec.
- * Call record_iterator_deinit() also after an error. */
+/* ERR_CORRUPT: the compressed data is damaged; ERR_LIMIT: it expands beyond decompressed_max; ERR_INVALID: unknown codec;
+ * ERR_NO_SNAPPY: the batch may be sound. Call record_iterator_deinit() also after an error. */
 enum err record_iterator_init(struct record_iterator *it, const struct record_batch *batch, size_t decompressed_max);
 void record_iterator_deinit(struct record_iterator *it);
 /* Returns false at the end, and at the first damaged record. */
@@ -197,7 +197,7 @@ void record_batch_shift_times(struct slice records, int64_t old_base, int64_t ne
 /* Appends a batch with the fields of `head` to `out`, and compresses `records` as its attributes say. Fails as the next function. */
 enum err record_batch_write(const struct record_batch *head, struct slice records, struct writer *out);
 /* Makes a copy of the batch that is compressed with another codec: *out (a reference). `records` are the decompressed records. Offsets,
- * timestamps and producer stay the same. ERR_NOT_FOUND: the codec's library is not installed; ERR_LIMIT: too large for a batch. */
+ * timestamps and producer stay the same. ERR_NO_SNAPPY; ERR_LIMIT: too large for a batch. */
 enum err record_batch_convert(const struct record_batch *batch, struct slice records, enum compression type, int32_t level,
                               struct buf **out);
 

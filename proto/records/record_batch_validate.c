@@ -66,8 +66,8 @@ static struct record_batch_verdict check_client_header(const struct record_batch
 
 static struct record_batch_verdict refuse_opening(enum err err)
 {
-    if (err == ERR_NOT_FOUND)
-        return refuse_header(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "This broker lacks the library for the batch's compression.");
+    if (err == ERR_NO_SNAPPY)
+        return refuse_header(KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "This broker cannot check the batch, because " SNAPPY_MISSING ".");
     if (err == ERR_LIMIT) {
         struct record_batch_verdict v = refuse_header(KAFKA_INVALID_RECORD, "The batch expands beyond what the broker accepts.");
         v.is_beyond_cap = true;
@@ -130,9 +130,7 @@ struct record_batch_verdict record_batch_validate(struct record_walker *walker, 
     if (v.error) return v;
     bool is_compressed = record_batch_compression(batch) != COMPRESSION_NONE;
     if (is_compressed && rules->trusts_compressed && !rules->needs_keys) return trust_header(batch, rules);
-    v = check_records(walker, batch, record_batch_payload(batch), false, rules);
-    /* If the codec's library is not installed, the batch is stored all the same: clients can read it. */
-    return v.error == KAFKA_UNSUPPORTED_COMPRESSION_TYPE && !rules->needs_keys ? trust_header(batch, rules) : v;
+    return check_records(walker, batch, record_batch_payload(batch), false, rules);
 }
 
 struct record_batch_verdict record_batch_validate_and_open(struct record_walker *walker, const struct record_batch *batch,

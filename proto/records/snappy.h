@@ -15,7 +15,7 @@ struct snappy {
     size_t (*max_compressed_length)(size_t size);
 };
 
-/* ERR_NOT_FOUND: the library is not installed. */
+/* ERR_NO_SNAPPY: the library is not installed. */
 enum err snappy_load(struct snappy *snappy);
 
 #endif

@@ -12,7 +12,7 @@ static void apply_fuzzed_batch(struct catalog *catalog, struct buf *bytes)
 {
     struct record_batch batch;
     record_batch_stamp(bytes->data, catalog->next_offset, 0);
-    ASSERT(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && catalog_apply(catalog, &batch));
+    ASSERT(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && catalog_apply(catalog, &batch) == ERR_OK);
 }
 
 static void apply_fuzzed_record(struct catalog *catalog, struct slice key, struct slice value)

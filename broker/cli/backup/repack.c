@@ -77,10 +77,13 @@ bool repack_split(struct job *job, const struct record_batch *batch, int64_t fro
     struct repack run = {0};
     struct record_iterator records;
     struct record record;
-    bool ok = record_iterator_init(&records, batch, SPLIT_BYTES_MAX) == ERR_OK && are_records_sound(records);
-    if (!ok)
-        job_fail(job, "cannot open the batch at offset %lld: it is malformed, expands beyond %zu MiB, or its codec's library is missing",
-                 (long long)batch->base_offset, SPLIT_BYTES_MAX >> 20);
+    enum err err = record_iterator_init(&records, batch, SPLIT_BYTES_MAX);
+    bool ok = !err && are_records_sound(records);
+    if (err == ERR_NO_SNAPPY)
+        job_fail(job, "cannot open the batch at offset %lld: " SNAPPY_MISSING, (long long)batch->base_offset);
+    else if (!ok)
+        job_fail(job, "cannot open the batch at offset %lld: it is malformed, or expands beyond %zu MiB", (long long)batch->base_offset,
+                 SPLIT_BYTES_MAX >> 20);
     while (ok && record_iterator_next(&records, &record)) {
         if (record.offset != run.builder.spec.base_offset + run.builder.count) ok = hand_over_run(job, &run, take, context);
         if (ok && record.offset >= from) repack_record(&run.builder, batch, &record);

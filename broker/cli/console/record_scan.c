@@ -119,7 +119,7 @@ static void report_unreadable_batch(struct scan_range *range, const struct recor
 {
     char too_large[64];
     (void)snprintf(too_large, sizeof too_large, "expand to more than %zu MiB", bytes_max >> 20);
-    const char *why = err == ERR_NOT_FOUND ? "need libsnappy on this node" : "are damaged";
+    const char *why = err == ERR_NO_SNAPPY ? "need libsnappy on this node" : "are damaged";
     (void)snprintf(range->trouble, sizeof range->trouble, "offsets %lld to %lld are left out: they %s", (long long)batch->base_offset,
                    (long long)record_batch_last_offset(batch), err == ERR_LIMIT ? too_large : why);
 }

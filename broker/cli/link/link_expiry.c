@@ -71,7 +71,9 @@ static bool has_batch_expired(struct link_expiry *expiry, const struct record_ba
 {
     struct record_iterator iterator = {0};
     struct record record;
-    bool is_expired = record_iterator_init(&iterator, batch, OPENED_BYTES_MAX) == ERR_OK;
+    enum err err = record_iterator_init(&iterator, batch, OPENED_BYTES_MAX);
+    bool is_expired = !err;
+    if (err == ERR_NO_SNAPPY) expiry->doubt = SNAPPY_MISSING;
     while (is_expired && record_iterator_next(&iterator, &record)) {
         if (record.offset < range.start || record.offset >= range.end) continue;
         expiry->lacks_timestamps = oldest_ms != NO_LIMIT && record.timestamp < 0;

@@ -37,6 +37,11 @@ static void note_difference(struct comparison *c, int64_t offset, const char *wh
     c->difference = what;
 }
 
+static void note_unopened_batch(struct comparison *c, const struct record_batch *batch, enum err err)
+{
+    note_difference(c, batch->base_offset, err == ERR_NO_SNAPPY ? "a batch cannot be opened: " SNAPPY_MISSING : "a batch cannot be opened");
+}
+
 static void forget_lone_record(struct comparison *c, struct slice key)
 {
     struct lone_record *lone = map_remove(&c->lone, key);
@@ -105,9 +110,9 @@ static void compare_records(struct comparison *c, const struct record_batch *bat
         struct txn_marker marker;
         if (batches[i] && record_batch_read_marker(batches[i], &marker)) take_compared_marker(c, batches[i]->producer_id, marker.is_abort);
         if (!batches[i] || batches[i]->count == 0 || record_batch_is_control(batches[i])) continue;
-        has[i] =
-            record_iterator_init(&iterators[i], batches[i], OPENED_BYTES_MAX) == ERR_OK && record_iterator_next(&iterators[i], &records[i]);
-        if (!has[i]) note_difference(c, batches[i]->base_offset, "a batch cannot be opened");
+        enum err err = record_iterator_init(&iterators[i], batches[i], OPENED_BYTES_MAX);
+        has[i] = !err && record_iterator_next(&iterators[i], &records[i]);
+        if (!has[i]) note_unopened_batch(c, batches[i], err);
     }
     while (has[0] || has[1]) {
         int first = has[0] && (!has[1] || records[0].offset <= records[1].offset) ? 0 : 1;
@@ -166,8 +171,9 @@ static bool check_lone_tombstones(struct comparison *c, const char *side, struct
         struct record_iterator iterator = {0};
         struct record record;
         if (reader.batch.count == 0 || record_batch_is_control(&reader.batch)) continue;
-        bool is_open = record_iterator_init(&iterator, &reader.batch, OPENED_BYTES_MAX) == ERR_OK;
-        while (is_open && record_iterator_next(&iterator, &record)) {
+        enum err err = record_iterator_init(&iterator, &reader.batch, OPENED_BYTES_MAX);
+        if (err) note_unopened_batch(c, &reader.batch, err);
+        while (!err && record_iterator_next(&iterator, &record)) {
             const struct lone_record *lone =
                 slice_is_null(record.key) || slice_is_null(record.value) ? NULL : map_get(&c->lone, record.key);
             if (lone && lone->is_tombstone && lone->side == side && record.offset >= c->start && record.offset < lone->offset)

@@ -32,24 +32,26 @@ static void scan_coordinator_record(struct coordinator_scan *scan, const struct 
     }
 }
 
-static bool scan_coordinator_batch(struct coordinator_scan *scan, const struct record_batch *batch)
+static enum err scan_coordinator_batch(struct coordinator_scan *scan, const struct record_batch *batch)
 {
     struct record_iterator records;
     struct record record;
-    if (record_batch_is_control(batch)) return true;
-    bool is_open = record_iterator_init(&records, batch, OPENED_BYTES_MAX) == ERR_OK;
-    while (is_open && record_iterator_next(&records, &record)) scan_coordinator_record(scan, &record);
-    bool is_whole = is_open && record_iterator_is_whole(&records);
+    if (record_batch_is_control(batch)) return ERR_OK;
+    enum err err = record_iterator_init(&records, batch, OPENED_BYTES_MAX);
+    while (!err && record_iterator_next(&records, &record)) scan_coordinator_record(scan, &record);
+    if (!err && !record_iterator_is_whole(&records)) err = ERR_CORRUPT;
     record_iterator_deinit(&records);
-    return is_whole;
+    return err;
 }
 
 static void scan_coordinator_segment(struct coordinator_scan *scan, const char *path, struct slice bytes)
 {
     struct record_batch batch;
     for (size_t at = 0; at < bytes.n; at += record_batch_size(&batch)) {
-        if (!record_batch_parse(slice_make(bytes.p + at, bytes.n - at), &batch) && scan_coordinator_batch(scan, &batch)) continue;
-        findings_refuse(&scan->migration->findings, "%s cannot be read at byte %zu", path, at);
+        enum err err =
+            record_batch_parse(slice_make(bytes.p + at, bytes.n - at), &batch) ? ERR_CORRUPT : scan_coordinator_batch(scan, &batch);
+        if (!err) continue;
+        findings_refuse(&scan->migration->findings, "%s cannot be read at byte %zu: %s", path, at, err_text(err));
         return;
     }
 }

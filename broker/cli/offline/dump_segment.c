@@ -164,7 +164,7 @@ static bool dump_batch_records(struct dump *dump, const struct record_batch *bat
     if (!err && is_shown && !record_iterator_is_whole(&records)) err = ERR_CORRUPT;
     if (err)
         cli_note(dump->command, "cannot read the records of the batch at offset %lld of %s: %s; --files alone lists the batches after it",
-                 (long long)batch->base_offset, dump->path, err == ERR_NOT_FOUND ? "libsnappy is not installed" : err_text(err));
+                 (long long)batch->base_offset, dump->path, err_text(err));
     record_iterator_deinit(&records);
     return is_shown && !err;
 }

@@ -75,13 +75,16 @@ struct sampling {
     struct json_inference inference;
     struct log_position position;
     int64_t end, objects, others;
+    bool lacks_snappy;
 };
 
 static void sample_batch(struct sampling *sampling, const struct record_batch *batch)
 {
     struct record_iterator records;
     struct record record;
-    for (enum err err = record_iterator_init(&records, batch, EXPANDED_BYTES_MAX); !err && record_iterator_next(&records, &record);) {
+    enum err err = record_iterator_init(&records, batch, EXPANDED_BYTES_MAX);
+    sampling->lacks_snappy |= err == ERR_NO_SNAPPY;
+    while (!err && record_iterator_next(&records, &record)) {
         if (record.offset < sampling->position.offset || record.offset >= sampling->end || !record.value.p) continue;
         ++*(json_inference_add(&sampling->inference, record.value) ? &sampling->objects : &sampling->others);
     }
@@ -122,6 +125,7 @@ static bool sample_newest_values(struct tool *tool, const char *topic, struct sa
         }
     }
     if (!is_read) return TOOL_FAIL(tool, "%s cannot be read: %s", topic, world->reason);
+    if (sampling->lacks_snappy) return TOOL_FAIL(tool, "%s cannot be read: " SNAPPY_MISSING, topic);
     if (sampling->objects == 0)
         return TOOL_FAIL(tool, "none of the %lld newest values of %s is a JSON object", (long long)sampling->others, topic);
     if (sampling->others > 0)

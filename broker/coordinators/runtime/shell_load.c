@@ -7,6 +7,7 @@
 #define LOAD_BYTES       (1 << 20) /* read and replayed in one turn: a few milliseconds */
 #define LOAD_WAIT_MS     500
 #define LOAD_AGAIN_US    10000
+#define SNAPPY_AGAIN_US  1000000
 #define DECOMPRESSED_MAX (64 << 20)
 #define NEXT_TURN        0 /* a time in the past: the timer fires in the next turn of the loop, never in the one that sets it */
 
@@ -21,7 +22,8 @@ static void finish_loading(struct office *office, int64_t now_us)
     office->shell->binding->loaded(office, now_us);
 }
 
-static void replay_coordinator_batch(struct office *office, const struct record_batch *batch, int64_t now_us)
+/* Returns false without libsnappy. To skip such a batch would bring back old offsets, and forget transactions. */
+static bool replay_coordinator_batch(struct office *office, const struct record_batch *batch, int64_t now_us)
 {
     const struct shell_binding *binding = office->shell->binding;
     struct record_iterator it;
@@ -30,28 +32,32 @@ static void replay_coordinator_batch(struct office *office, const struct record_
     if (record_batch_is_control(batch)) {
         if (binding->replay_marker && record_batch_read_marker(batch, &marker))
             binding->replay_marker(office, batch->producer_id, marker.is_abort, now_us);
-        return;
+        return true;
     }
     enum err err = record_iterator_init(&it, batch, DECOMPRESSED_MAX);
     while (!err && record_iterator_next(&it, &record))
         if (!slice_is_null(record.key)) binding->replay(office, batch, &record, now_us);
-    office->unreadable_count += err != ERR_OK;
     record_iterator_deinit(&it);
+    if (err == ERR_NO_SNAPPY) return false;
+    office->unreadable_count += err != ERR_OK;
+    return true;
 }
 
-static void replay(struct office *office, struct slice bytes, int64_t now_us)
+/* This and the next return false if they have stopped at a batch that needs libsnappy. */
+static bool replay(struct office *office, struct slice bytes, int64_t now_us)
 {
     struct record_batch batch;
     while (record_batch_parse(bytes, &batch) == ERR_OK) {
         if (record_batch_last_offset(&batch) >= office->position.offset) {
-            replay_coordinator_batch(office, &batch, now_us);
+            if (!replay_coordinator_batch(office, &batch, now_us)) return false;
             office->position.offset = record_batch_next_offset(&batch);
         }
         bytes = slice_make(bytes.p + record_batch_size(&batch), bytes.n - record_batch_size(&batch));
     }
+    return true;
 }
 
-static void replay_pieces(struct office *office, const struct fetch_result *result, int64_t now_us)
+static bool replay_pieces(struct office *office, const struct fetch_result *result, int64_t now_us)
 {
     struct buf *whole = buf_create((size_t)result->bytes);
     size_t at = 0;
@@ -61,8 +67,9 @@ static void replay_pieces(struct office *office, const struct fetch_result *resu
         memcpy(whole->data + at, piece->buf->data + piece->position, (size_t)piece->length);
         at += (size_t)piece->length;
     }
-    replay(office, slice_make(whole->data, at), now_us);
+    bool is_whole = replay(office, slice_make(whole->data, at), now_us);
     buf_unref(whole);
+    return is_whole;
 }
 
 /* The load may have read a value whose tombstone is removed before the load gets there. That takes a cleaning that passes the tombstone,
@@ -89,11 +96,13 @@ static void on_coordinator_fetched(struct replica_fetch *fetch, int64_t now_us)
     int64_t log_start = result ? result->log_start_offset : NO_OFFSET;
     const int64_t before = office->position.offset;
     office->is_fetching = false;
-    if (result && result->bytes > 0) replay_pieces(office, result, now_us);
+    bool lacks_snappy = result && result->bytes > 0 && !replay_pieces(office, result, now_us);
     replica_manager_release_fetch(fetch);
     if (error == KAFKA_OFFSET_OUT_OF_RANGE && log_start > office->position.offset) office->position.offset = log_start;
     reload_if_cleaned(office, before, now_us);
-    if (error == KAFKA_NONE && office->position.offset > before)
+    if (lacks_snappy)
+        env_timer_set(office->shell->env, &office->load_again, now_us + SNAPPY_AGAIN_US);
+    else if (error == KAFKA_NONE && office->position.offset > before)
         env_timer_set(office->shell->env, &office->load_again, NEXT_TURN); /* so that the loop serves others in between */
     else
         load_later(office, now_us); /* an error, or the high watermark has not reached the next records yet */

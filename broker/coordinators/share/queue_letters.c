@@ -80,21 +80,24 @@ static bool add_letters_before(const struct queue *queue, struct record_batch_bu
     return false;
 }
 
-static void add_copied_letters(const struct queue *queue, struct record_batch_builder *builder, struct slice batches)
+/* Returns false if it has stopped at a batch that needs libsnappy. Its letters wait, or they would lack their originals for good. */
+static bool add_copied_letters(const struct queue *queue, struct record_batch_builder *builder, struct slice batches)
 {
     bool wants_more = true;
     for (struct record_batch batch; wants_more && record_batch_parse(batches, &batch) == ERR_OK;) {
         struct record_iterator records;
-        bool is_open = record_iterator_init(&records, &batch, SHARE_OPENED_BYTES_MAX) == ERR_OK;
-        for (struct record record; is_open && wants_more && record_iterator_next(&records, &record);) {
+        enum err err = record_iterator_init(&records, &batch, SHARE_OPENED_BYTES_MAX);
+        for (struct record record; !err && wants_more && record_iterator_next(&records, &record);) {
             wants_more = add_letters_before(queue, builder, record.offset);
             if (wants_more && record.offset == queue->letters.span.first + builder->count)
                 add_letter(queue, builder, record.offset, &record);
         }
         record_iterator_deinit(&records);
+        if (err == ERR_NO_SNAPPY) return false;
         wants_more = wants_more && add_letters_before(queue, builder, record_batch_next_offset(&batch));
         batches = slice_make(batches.p + batch.bytes.n, batches.n - batch.bytes.n);
     }
+    return true;
 }
 
 /* ---- the way to the topic ---- */
@@ -131,7 +134,11 @@ static void send_letters(struct queue *queue, struct slice batches)
     if (!topic) return;
     record_batch_spec_init(&spec);
     record_batch_builder_init(&builder, &spec);
-    add_copied_letters(queue, &builder, batches);
+    if (!add_copied_letters(queue, &builder, batches) && builder.count == 0) {
+        record_batch_builder_deinit(&builder);
+        pause_letters(queue);
+        return;
+    }
     letters->had_copy = builder.count > 0;
     if (!letters->had_copy) (void)add_letters_before(queue, &builder, INT64_MAX);
     letters->span.last = letters->span.first + builder.count - 1;

@@ -1,6 +1,7 @@
 /* Requests that only read. See registry_internal.h. */
 #include "broker/registry/core/registry_internal.h"
 #include "common/array.h"
+#include "common/crypto/crypto.h"
 #include "common/str.h"
 #include "common/version.h"
 
@@ -347,6 +348,10 @@ static const struct version_link *choose_chain_of_id(struct rest_call *call)
 /* A schema that the caller may not see is refused like one that does not exist. */
 static const struct version_link *find_asked_schema(struct rest_call *call)
 {
+    if (call->guid && !crypto_load()) {
+        (void)rest_refuse(call, REGISTRY_STORE_FAILED, "This node cannot find a schema by its GUID: " CRYPTO_MISSING);
+        return NULL;
+    }
     const struct version_link *first = call->guid ? catalog_with_guid(call->catalog, call->guid) : choose_chain_of_id(call);
     const struct version_link *link = first_visible_link(call, first);
     if (link) return link;

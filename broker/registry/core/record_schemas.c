@@ -1,6 +1,7 @@
 #include "broker/registry/core/record_schemas.h"
 
 #include "broker/registry/core/registry_internal.h"
+#include "common/crypto/crypto.h"
 
 struct version_search {
     const struct catalog *catalog;
@@ -49,6 +50,8 @@ const struct subject_version *catalog_find_for_record(const struct catalog *cata
                                 search.deleted->subject->name);
     else if (search.is_registered)
         *reason = arena_explain(arena, "schema %s is not registered under subject %s", name, subject);
+    else if (guid && !crypto_load())
+        *reason = arena_explain(arena, "this broker cannot find schema %s by its GUID: " CRYPTO_MISSING, name);
     else
         *reason = arena_explain(arena, "schema %s is not in the registry", name);
     return NULL;

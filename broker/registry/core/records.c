@@ -130,25 +130,25 @@ static void apply_stored_record(struct catalog *catalog, const struct record *ra
     doc_unref(record.value);
 }
 
-bool catalog_apply(struct catalog *catalog, const struct record_batch *batch)
+enum err catalog_apply(struct catalog *catalog, const struct record_batch *batch)
 {
     struct record_iterator records;
     struct record record;
-    if (!record_batch_is_crc_valid(batch)) return false;
-    if (record_batch_next_offset(batch) <= catalog->next_offset) return true;
+    if (!record_batch_is_crc_valid(batch)) return ERR_CORRUPT;
+    if (record_batch_next_offset(batch) <= catalog->next_offset) return ERR_OK;
     if (!record_batch_is_control(batch) && batch->count > 0) {
-        bool is_whole = record_iterator_init(&records, batch, OPENED_BYTES_MAX) == ERR_OK;
-        while (is_whole && record_iterator_next(&records, &record)) {
+        enum err err = record_iterator_init(&records, batch, OPENED_BYTES_MAX);
+        while (!err && record_iterator_next(&records, &record)) {
             if (record.offset < catalog->next_offset) continue;
             apply_stored_record(catalog, &record);
             catalog->next_offset = record.offset + 1;
         }
-        is_whole = is_whole && record_iterator_is_whole(&records);
+        bool is_whole = !err && record_iterator_is_whole(&records);
         record_iterator_deinit(&records);
-        if (!is_whole) return false;
+        if (!is_whole) return err == ERR_NO_SNAPPY ? err : ERR_CORRUPT;
     }
     catalog->next_offset = record_batch_next_offset(batch);
-    return true;
+    return ERR_OK;
 }
 
 /* ---- writing ---- */

@@ -17,9 +17,9 @@
 #include "broker/registry/core/catalog.h"
 #include "proto/records/record_batch.h"
 
-/* Applies the records from catalog->next_offset on. Records that make no sense are counted and skipped, as other registries do. False:
- * the batch is damaged, and the catalog must not go beyond it. */
-NODISCARD bool catalog_apply(struct catalog *catalog, const struct record_batch *batch);
+/* Applies the records from catalog->next_offset on. Records that make no sense are counted and skipped, as other registries do. After
+ * ERR_CORRUPT or ERR_NO_SNAPPY the catalog must not go beyond this batch. */
+enum err catalog_apply(struct catalog *catalog, const struct record_batch *batch);
 
 /* The records of one change. They become one batch, so that they are stored all or not at all. */
 struct catalog_change {

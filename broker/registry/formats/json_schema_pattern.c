@@ -5,6 +5,7 @@
  * if it can: it needs linear time, but has no look-around and no back references, and its classes know only ASCII. */
 #include "broker/registry/formats/json_schema_internal.h"
 
+#include "broker/registry/formats/value.h"
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/library.h"
@@ -23,6 +24,7 @@
 #define TRIAL_STEPS_PER_BYTE   16u
 #define TRIAL_HEAP_KIB         256u
 #define ERROR_BYTES_MAX        128
+#define PCRE2_MISSING          "PCRE2 is not installed (Debian package libpcre2-8-0)"
 #define OTHER_SPACES           "\\p{Zs}\\x{feff}\\x{2028}\\x{2029}" /* what ECMAScript's \s has beside PCRE2's */
 
 /* clang-format off */
@@ -35,6 +37,8 @@ struct libpcre2 {
     PCRE2_FUNCTIONS(LIBRARY_POINTER)
 };
 LIBRARY_DEFINE(static, load_libpcre2, struct libpcre2, "libpcre2-8.so.0", PCRE2_FUNCTIONS)
+
+const char *value_missing_library(enum schema_type type) { return type == SCHEMA_JSON && !load_libpcre2() ? PCRE2_MISSING : NULL; }
 
 /* ---- from ECMAScript's syntax to PCRE2's ---- */
 
@@ -254,7 +258,7 @@ const char *js_pattern_compile(struct js_pattern *pattern)
     const uint32_t options = PCRE2_UTF | PCRE2_AUTO_CALLOUT | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF | PCRE2_DOLLAR_ENDONLY |
                              PCRE2_NEVER_BACKSLASH_C | PCRE2_NEVER_UCP;
     const struct libpcre2 *lib = load_libpcre2();
-    if (!lib) return "PCRE2 is not installed (Debian package libpcre2-8-0)";
+    if (!lib) return PCRE2_MISSING;
     pcre2_general_context *memory = lib->pcre2_general_context_create_8(allocate_for_pcre2, free_with_work, work);
     pcre2_compile_context *context = memory ? lib->pcre2_compile_context_create_8(memory) : NULL;
     if (!context) return work->error;

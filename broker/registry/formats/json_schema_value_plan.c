@@ -166,6 +166,11 @@ struct js_plan *js_plan_of(struct value_codec *codec, struct js_rule *rule)
 bool js_has_pattern(struct value_codec *codec, struct js_rule *rule)
 {
     if (js_pattern_is_compiled(&rule->pattern) || rule->pattern_error) return !rule->pattern_error && !codec->work.failed;
+    const char *missing = value_missing_library(SCHEMA_JSON);
+    if (missing) {
+        work_fail(&codec->work, "its pattern cannot be checked: %s", missing);
+        return false;
+    }
     if (!rule->pattern.expression.p) rule->pattern = js_pattern_prepare(&codec->lasting, rule->name);
     value_allow_steps(codec, codec->work.steps_max + rule->pattern.compile_steps);
     work_spend(&codec->work, rule->pattern.compile_steps);

@@ -52,6 +52,9 @@ size_t value_codec_memory(const struct value_codec *codec);
 void value_codec_limit_memory(struct value_codec *codec, size_t bytes);
 bool value_codec_lacks_memory(const struct value_codec *codec);
 
+/* NULL, or the library that this type of schema may need and that is missing. A check that does need it fails, and names it. */
+const char *value_missing_library(enum schema_type type);
+
 /* Whether the data is a value of the schema. Data that exceeds a limit is not. */
 NODISCARD bool value_check(struct value_codec *codec, const struct value_frame *frame, struct value_error *error);
 /* For a caller that bounds the time of many checks. Subtracts the steps that it takes, each some nanoseconds long, from *steps_left. If it

@@ -338,8 +338,10 @@ static void apply_fetched_batches(struct schemas_topic *topic, struct slice reco
             forget_catalog(topic, "compaction has removed records that this node had not read");
             return;
         }
-        if (!catalog_apply(&topic->catalog, &batch)) {
-            note_topic_trouble(topic, "the batch at offset %lld is damaged", (long long)batch.base_offset);
+        enum err err = catalog_apply(&topic->catalog, &batch);
+        if (err) {
+            note_topic_trouble(topic, "the batch at offset %lld %s", (long long)batch.base_offset,
+                               err == ERR_NO_SNAPPY ? "cannot be opened: " SNAPPY_MISSING : "is damaged");
             return;
         }
         topic->is_batch_stored |= is_own_batch(topic, &batch);

@@ -60,8 +60,8 @@ struct buf *plog_snapshot_below(const struct plog *log, int64_t end);
 bool plog_is_snapshot_whole(struct slice snapshot);
 /* To be called right after plog_truncate_fully(): the producers are as this snapshot says, durably before the log starts there. */
 void plog_seed_producers(struct plog *log, struct slice snapshot);
-/* Finds the first record of the batch that is not below offset `start` and has a timestamp of at least `timestamp_ms`. There may be none
- * though the header has such a timestamp: the header may be wrong, or its record may lie below `start`. */
-bool plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out);
+/* Finds the first record of the batch that is not below offset `start` and has a timestamp of at least `timestamp_ms`. ERR_NOT_FOUND is
+ * possible though the header has such a timestamp: the header may be wrong, or its record may lie below `start`. ERR_NO_SNAPPY. */
+enum err plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out);
 
 #endif

@@ -10,7 +10,7 @@
 #define DECOMPRESSED_MAX ((size_t)128 * 1024 * 1024)
 #define WANT_BYTES       ((size_t)128 * 1024)
 
-bool plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out)
+enum err plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t timestamp_ms, struct plog_found_offset *out)
 {
     struct record_iterator it;
     struct record record;
@@ -22,13 +22,14 @@ bool plog_find_in_batch(const struct record_batch *batch, int64_t start, int64_t
         out->timestamp_ms = record.timestamp;
     }
     record_iterator_deinit(&it);
+    if (err == ERR_NO_SNAPPY) return err;
     if (err) {
         out->offset = max_i64(batch->base_offset, start);
         out->timestamp_ms = batch->max_timestamp;
         is_found = true;
     }
     if (is_found) out->leader_epoch = batch->partition_leader_epoch;
-    return is_found;
+    return is_found ? ERR_OK : ERR_NOT_FOUND;
 }
 
 /* Reads the whole batch at `position` and searches its records. */
@@ -40,7 +41,11 @@ static enum err search_batch(struct segment_cursor *cursor, int64_t position, si
     struct record_batch batch;
     enum err err = env_pread_now(segment->shared->env, segment->file, buf->data, size, position, &buf->size);
     if (!err && record_batch_parse(buf_slice(buf), &batch)) err = ERR_CORRUPT;
-    if (!err) *is_found = plog_find_in_batch(&batch, start, timestamp_ms, out);
+    if (!err) {
+        err = plog_find_in_batch(&batch, start, timestamp_ms, out);
+        *is_found = !err;
+        if (err == ERR_NOT_FOUND) err = ERR_OK;
+    }
     if (err == ERR_AGAIN) out->want = (struct plog_want){.file = env_file_ref(segment->file), .position = position, .size = size};
     buf_unref(buf);
     return err;

@@ -163,7 +163,8 @@ static enum err search_chunk(const struct chunk_spot *spot, int64_t timestamp_ms
         if (head_in_chunk(batches, at, &batch, &size) != ERR_OK) return ERR_CORRUPT;
         if (batch.max_timestamp < timestamp_ms || record_batch_next_offset(&batch) <= spot->offset) continue;
         if (record_batch_parse(slice_make(batches->data + at, size), &batch) != ERR_OK) return ERR_CORRUPT;
-        if (plog_find_in_batch(&batch, spot->offset, timestamp_ms, out)) return ERR_OK;
+        enum err err = plog_find_in_batch(&batch, spot->offset, timestamp_ms, out);
+        if (err != ERR_NOT_FOUND) return err;
     }
     return ERR_NOT_FOUND;
 }

@@ -126,15 +126,14 @@ static bool inflate_block(struct slice in, struct writer *out)
     return result == Z_STREAM_END;
 }
 
-static bool decompress_block(struct slice codec, struct slice in, struct writer *out)
+static enum err decompress_block(struct slice codec, struct slice in, struct writer *out)
 {
-    if (slice_equal_str(codec, "deflate")) return inflate_block(in, out);
-    if (slice_equal_str(codec, "zstandard")) return compression_decompress(COMPRESSION_ZSTD, in, BLOCK_BYTES_MAX, out) == ERR_OK;
+    if (slice_equal_str(codec, "deflate")) return inflate_block(in, out) ? ERR_OK : ERR_CORRUPT;
+    if (slice_equal_str(codec, "zstandard")) return compression_decompress(COMPRESSION_ZSTD, in, BLOCK_BYTES_MAX, out);
     if (slice_equal_str(codec, "snappy"))
-        return compression_decompress(COMPRESSION_SNAPPY, slice_make(in.p, in.n - min_size(in.n, SNAPPY_CRC)), BLOCK_BYTES_MAX, out) ==
-               ERR_OK;
+        return compression_decompress(COMPRESSION_SNAPPY, slice_make(in.p, in.n - min_size(in.n, SNAPPY_CRC)), BLOCK_BYTES_MAX, out);
     writer_bytes(out, in);
-    return !codec.p || slice_equal_str(codec, "null");
+    return !codec.p || slice_equal_str(codec, "null") ? ERR_OK : ERR_INVALID;
 }
 
 struct avro_file_reader {
@@ -155,7 +154,8 @@ static const char *read_block(struct avro_file_reader *reader, int64_t count, st
     const char *why = NULL;
     LOCAL_ARENA(values, SIZE_MAX);
     writer_varint64(&array, count);
-    if (!decompress_block(reader->codec_name, block, &array)) why = "a block cannot be decompressed";
+    enum err err = decompress_block(reader->codec_name, block, &array);
+    if (err) why = err == ERR_NO_SNAPPY ? SNAPPY_MISSING : "a block cannot be decompressed";
     if (count > 0) writer_varint64(&array, 0);
     reader->expanded_bytes += writer_size(&array) + (size_t)count;
     if (!why && reader->expanded_bytes > 4 * (size_t)AVRO_FILE_BYTES_MAX) why = "it expands to more than 128 MiB";

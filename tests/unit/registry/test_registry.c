@@ -50,7 +50,7 @@ static void apply_record(struct catalog *into, struct stored record)
     record_batch_builder_init(&builder, &spec);
     record_batch_builder_add(&builder, 1, record.key, record.value, NULL, 0);
     struct buf *bytes = record_batch_builder_finish(&builder);
-    ck_assert(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && catalog_apply(into, &batch));
+    ck_assert(record_batch_parse(buf_slice(bytes), &batch) == ERR_OK && catalog_apply(into, &batch) == ERR_OK);
     buf_unref(bytes);
 }
 

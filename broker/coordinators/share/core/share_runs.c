@@ -68,11 +68,13 @@ static int64_t due_of_record(const struct share_reading *reading, struct record 
     return due_after(reading, record->timestamp, header.is_present ? header.ms : reading->delay_ms);
 }
 
-/* Returns false if it has stopped inside the batch. What cannot be opened is left to the caller, and then to the client. */
+/* Returns false if it has stopped inside the batch. A damaged batch is left to the caller, and then to the client. One that needs libsnappy
+ * waits for it, since its records may not be due yet. */
 static bool add_record_runs(struct run_list *list, const struct record_batch *batch, struct share_run run)
 {
     struct record_iterator records;
-    bool is_open = record_iterator_init(&records, batch, SHARE_OPENED_BYTES_MAX) == ERR_OK;
+    enum err err = record_iterator_init(&records, batch, SHARE_OPENED_BYTES_MAX);
+    bool is_open = err == ERR_OK;
     list->opened_bytes += !is_open ? OPENED_BYTES_ENOUGH : records.decompressed ? records.decompressed->size : batch->bytes.n;
     for (struct record record; is_open && list->count < RUNS_ENOUGH && record_iterator_next(&records, &record);) {
         run.last = min_i64(record.offset, record_batch_last_offset(batch));
@@ -80,7 +82,7 @@ static bool add_record_runs(struct run_list *list, const struct record_batch *ba
         add_share_run(list, run);
     }
     record_iterator_deinit(&records);
-    return list->count < RUNS_ENOUGH;
+    return list->count < RUNS_ENOUGH && err != ERR_NO_SNAPPY;
 }
 
 static void add_batch_runs(struct run_list *list, const struct record_batch *batch)

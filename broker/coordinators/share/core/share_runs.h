@@ -12,7 +12,7 @@ struct share_reading {
     int64_t from;         /* the offset that was asked for */
     const struct share_aborted {
         int64_t producer_id, first_offset;
-    } * aborted; /* by first offset */
+    } *aborted; /* by first offset */
     size_t aborted_count;
     int64_t delay_ms; /* the topic's share.delay.ms */
     bool heeds_headers;
@@ -22,7 +22,8 @@ struct share_reading {
     uint64_t seed;
 };
 
-/* Returns runs from `from` on, on the heap. They may end before the batches do. *count is 0 if the first batch is damaged. */
+/* Returns runs from `from` on, on the heap. They may end before the batches do. *count is 0 if the first batch is damaged, or waits for
+ * libsnappy. */
 struct share_run *share_runs_make(const struct share_reading *reading, uint32_t *count);
 
 #endif
