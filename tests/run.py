@@ -13,7 +13,6 @@ The last line is `N passed, N failed, N skipped`. The exit status is 1 if a test
 
 import argparse
 import os
-import re
 import signal
 import sys
 import time
@@ -83,8 +82,7 @@ def keep_failed(programs: list[Program], failed: FailedList) -> list[Program]:
 def main() -> int:
     options = parse_arguments()
     os.environ["SKIFF_PROFILE"] = ""  # no test may reach the cluster of its user's current profile
-    # The programs cannot reach the job slots of a make that has started the runner. A make among them chooses its own number of jobs.
-    os.environ["MAKEFLAGS"] = re.sub(r"(^| )(-j\d*|--jobserver-\S+)", "", os.environ.get("MAKEFLAGS", ""))
+    os.environ.pop("MAKEFLAGS", None)  # a make among the programs cannot reach the job slots of one that has started the runner
     began = time.monotonic()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     options.output.mkdir(parents=True, exist_ok=True)

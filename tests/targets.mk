@@ -6,14 +6,15 @@
 #   CHECK_C                    programs in $(B), which are built with sanitizers
 #   SYSTEM_RUN, DEPLOY_RUN ... scripts of the groups of `make long` below
 
-# Not $(MAKE) in the recipe itself: `make -n` would run the tests.
-BUILD = $(MAKE) --no-print-directory
+# Not $(MAKE) in the recipe itself: `make -n` would run the tests. Such a make cannot reach its parent's job slots, so it must not hear of
+# them. The variables of the command line still reach it through the environment.
+BUILD = env -u MAKEFLAGS $(MAKE) --no-print-directory
 IN_ASAN = $(subst $(B)/,build/asan/,$1)
 UNIT_QUICK := $(filter-out $(UNIT_SLOW),$(UNIT))
 # $(call PREPARE,SET): installs that set of packages, and makes the release build.
 PREPARE = deploy/deps.sh $1 && $(BUILD) MODE=release release-build
 # $(call after,GOALS): the programs that follow wait for this build, which runs beside other tests.
-after = --after '$(BUILD) $1'
+after = --after '$(MAKE) --no-print-directory $1'
 ON_RELEASE = $(call after,MODE=release release-build)
 ON_ASAN = $(call after,MODE=asan asan-servers) SKIFF_BUILD=asan
 release-build: all $(CHECK_NEEDS)
@@ -34,7 +35,7 @@ check: ## install what is missing, build, and run the tests
 
 test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
 	@SCRIPTS="$(CHECK_RUN) $(SYSTEM_RUN) $(LINT_RUN)" ASAN_SCRIPTS="$(CHECK_RUN_ASAN) $(SYSTEM_RUN_ASAN)" \
-	  C_PROGRAMS="$(UNIT_QUICK) $(CHECK_C)" SLOW_PROGRAMS="$(UNIT_SLOW)" tests/support/folder.sh $(DIR)
+	  C_PROGRAMS="$(UNIT_QUICK) $(CHECK_C)" SLOW_PROGRAMS="$(UNIT_SLOW)" env -u MAKEFLAGS tests/support/folder.sh $(DIR)
 
 # ---- the long tests ------------------------------------------------------------------------------------------------------------------
 # Each group is LONG_NAME: builds, and the programs that need them. Builds run in the order in which these groups first name them.

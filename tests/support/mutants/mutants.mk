@@ -1,6 +1,6 @@
 # Planted bugs (common/mutant.h). table.txt says where each is hunted.
 # Builds with the mutants and all invariants, at -O1 and without sanitizers.
-MAKE_MUTANTS = $(MAKE) --no-print-directory MODE=mutants CFLAGS='-DSKIFF_MUTANTS -g1'
+MAKE_MUTANTS = $(BUILD) MODE=mutants CFLAGS='-DSKIFF_MUTANTS -g1'
 HUNT = tests/support/mutants/hunt.py$(if $(MUTANT), --mutant $(MUTANT))
 mutants-build:
 	@$(MAKE_MUTANTS) sim $(GATE_NODE_TESTS) $$($(HUNT) --list targets)
