@@ -77,7 +77,7 @@ CHECK_RUN += $(filter-out $(LISTED),$(SYSTEM_TESTS))
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.
 of_release = $(patsubst %,'tests/system/released/scripts.sh tests/system/%.sh',$1)
 UPGRADE_RUN += $(call of_release,$(addprefix cli/,apply grammar move records reports tool_inputs topic_apply) \
-                 cli/undelete cli/verbs dashboard/routes http/http http/in_sync registry/logins registry/checked_topics link/selection \
+                 cli/undelete cli/verbs console/routes http/http http/in_sync registry/logins registry/checked_topics link/selection \
                  $(addprefix process/,check_config nodes supervised) backup/round_trip faults/faults \
                  nodes/add_and_drain verify/verdict)
 UPGRADE_RUN += 'tests/system/released/scripts.sh tests/compat/tutorial/fast.sh'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# scripts.sh SCRIPT [ARGUMENT...]: runs a test of the last release, from its commit and unchanged, on today's program and packages.
+# scripts.sh SCRIPT [ARGUMENT...]: runs a test of the last release, from its commit, on today's program and packages.
 # The tests stand for the scripts that users have written.
 # shellcheck source=tests/support/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
@@ -10,6 +10,8 @@ git -C "$root" cat-file -e "$last_release^{commit}" 2>/dev/null ||
 
 # Without the transcripts, tests/compat/tutorial runs only the examples of the manual.
 unpack() { git -C "$root" archive "$last_release" | tar -x --exclude='*.transcript'; }
+# docs/changelog.md announces each of these changes.
+remove_what_has_changed() { sed -i '/topic apply -b {DEAD} -odd/d' tests/system/cli/grammar.py; }
 # Hard links, because some tests run in namespaces that show only their own tree.
 add_programs() {
   mkdir -p build/release && find "$tools" -maxdepth 1 -type f -perm -u+x -exec ln -t build/release {} + && cp -al "$root/build/kafka" build
@@ -23,6 +25,7 @@ add_packages() {
 
 cd "$work" || exit 1
 must "the release is unpacked" unpack
+remove_what_has_changed
 must "and gets today's programs" add_programs
 [[ $1 != */packages/* ]] || must "and packages" add_packages
 TEST_SUFFIX='' "$@" || failures=1
