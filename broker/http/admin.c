@@ -203,6 +203,8 @@ static void say_ready(struct answer *answer, const struct round *round, const ch
 static const char *why_not_ready(const struct round *round)
 {
     if (!round->is_complete) return "a loop of this process does not answer";
+    for (size_t i = 0; i < round->count; i++)
+        if (question_report(round->questions[i])->awaits_upgrade) return question_report(round->questions[i])->reason;
     if (round->is_starting) return "the logs are being recovered";
     for (size_t i = 0; i < round->count; i++)
         if (!question_report(round->questions[i])->is_ready) return question_report(round->questions[i])->reason;

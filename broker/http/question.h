@@ -22,6 +22,7 @@ struct report {
     bool is_ready;
     char reason[REPORT_REASON_MAX]; /* why it is not ready */
     size_t lagging_count;           /* replicas that have yet to join their ISR */
+    bool awaits_upgrade;            /* then `reason` says so, and no logs are being recovered */
     bool awaits_vote;               /* see raft_node_awaits_vote() */
     struct writer quorum;           /* out, unless metrics are wanted: members of a JSON object about the controllers; may be empty */
     struct page_outlook outlook;    /* out, together with `quorum` */

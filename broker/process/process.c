@@ -499,6 +499,7 @@ static void report_controller(void *user, struct report *report)
     if (process->rest) report->limits_reached[BUDGET_SCHEMA_BYTES] += rest_full_count(process->rest);
     if (!report->wants_metrics) outlook_describe(process->controller, &report->outlook);
     report->is_ready = controller_node_is_ready(process->controller, report->reason) || process->is_broker;
+    report->awaits_upgrade = controller_node_awaits_upgrade(process->controller);
     report->awaits_vote = process->is_controller && raft_node_awaits_vote(controller_node_raft(process->controller));
 }
 

@@ -339,7 +339,7 @@ static struct refusal check_min_isr_alone(struct config_edit *edit, struct slice
     return NOT_REFUSED;
 }
 
-/* Values are stored in one canonical form, because older versions cannot read "+7". */
+/* Values are stored in one canonical form, so "+7" becomes "7". */
 static struct slice stored_form(const struct config_edit *edit, struct slice name, struct slice value)
 {
     const struct setting *setting = setting_of(edit, name);

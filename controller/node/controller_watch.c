@@ -5,8 +5,8 @@
  *   node        probes it, and reports in its next WATCH
  *
  * A node that misses the active controller probes the kernel of that machine. For Raft a silent kernel counts as a broken connection, and
- * the node tells the next controller. A controller that does not know the request closes the connection. So does one that refuses this
- * node's certificate for a while, so it is asked again after longer and longer pauses.
+ * the node tells the next controller. A controller that refuses this node's certificate for a while closes the connection, so it is asked
+ * again after longer and longer pauses.
  *
  * A controller whose kernel answers is replaced after broker.demotion.timeout.ms. If the others do not hear it, they campaign. If it gets
  * no watches while Raft's own connections still work, it hands over.

@@ -57,6 +57,7 @@ def running_cluster() -> None:
         before = files_of(node)
         launch(NEW, node)
         comes_to_log(f"{role} of this release stays out, and names the steps", node, "runs an earlier release. Stop all nodes")
+        matches("/ready gives the reason", "skiff.version is too low", cluster.ask_http("/ready", node=node)[1])
         node.stop()
         after = files_of(node)
         same("its files are unchanged", [], [path for path in before | after if before.get(path) != after.get(path)])
@@ -102,6 +103,8 @@ def lost_node() -> None:
         node.settings["upgrade.lost.nodes"] = 2
     launch(NEW, *survivors)
     comes_to_log("the cluster raises itself without a node that is named as lost", survivors[0], "has risen from 7 to 9")
+    for node in survivors:
+        node.await_start()
     same("and serves its records", NUMBERS, cluster.consume("t", len(NUMBERS)))
     launch(NEW, cluster.nodes[2])
     check("the node may return after all", has_all(cluster))
