@@ -77,7 +77,7 @@ if [[ $program == --remove || (-z $DESTDIR && ! -e $SYSCONFDIR/init.d/kafka && -
   put_unless_changed 644 deploy/systemd/kafka.service "$PREFIX/lib/systemd/system/kafka.service"
 fi
 for page in LICENSE deploy/monitoring/{alerts.yml,*.json}; do put 644 "$page" "$PREFIX/share/doc/skiff/${page##*/}"; done
-for page in README.md docs/README.md docs/*/*; do put_page "$page" "$PREFIX/share/doc/skiff/$page"; done
+for page in README.md docs/*.md docs/*/*; do put_page "$page" "$PREFIX/share/doc/skiff/$page"; done
 
 config=$SYSCONFDIR/skiff/server.properties
 if [[ $program == --remove ]]; then

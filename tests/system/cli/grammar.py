@@ -122,7 +122,7 @@ def test_mistakes():
         (f"topic empty -b {DEAD} t -p 0 -p 1", 2, "--partition is given twice"),
         (f"quota set -b {DEAD} --user a --user b producer_byte_rate=1", 2, "--user is given twice"),
         (f"topic list -b {OTHER} -b {DEAD}", 1, DEAD),
-        (f"topic apply -b {DEAD} -odd --partitions 1 --partitions 2", 1, DEAD),
+        (f"topic apply -b {DEAD} t --partitions 1 --partitions 2", 2, "--partitions is given twice"),
     ):
         done = skiff(*typed.split())
         matches(f"skiff {typed.replace(DEAD, 'HOST')}", rf"^{status} .*{said}", f"{done.returncode} {done.stderr}")

@@ -36,7 +36,7 @@ matches "a relative PREFIX is refused" 'give absolute paths' "$(staged install P
 matches "so is an unknown PGO" 'give train, reuse or off' "$(staged install PGO=yes 2>&1)"
 
 # shellcheck disable=SC2016 # a variable of make
-jobs_of() { echo 'build/flags check-flags: ; @echo $(filter -j%,$(MAKEFLAGS))' | quiet_make -C "$root" -f Makefile -f - "$@" || echo failed; }
+jobs_of() { echo 'build/flags: ; @echo $(filter -j%,$(MAKEFLAGS))' | quiet_make -C "$root" -f Makefile -f - "$@" || echo failed; }
 same "a build uses all cores" "-j$(nproc)" "$(jobs_of build/flags)"
 same "unless -j is given" -j1 "$(jobs_of -j1 build/flags)"
-prints_nothing "other goals run one at a time" jobs_of check-flags build/flags
+prints_nothing "or if clean would run beside it" jobs_of --old-file=clean clean build/flags
