@@ -44,12 +44,12 @@ LONG_GROUPS := system deploy containers sim mutants upgrade static threads soak 
 
 LONG_system = $(ON_RELEASE) $(SYSTEM_RUN) TEST_SLOTS=8 $(DEMANDING_RUN) $(ON_ASAN) $(SYSTEM_RUN_ASAN)
 
-ON_PACKAGES = $(call after,MODE=release deb dist image $(DEPLOY_NEEDS))
+# One build serves these groups, because a second one would write the packages again while tests read them.
+ON_PACKAGES = $(call after,MODE=release deb dist image released-build $(DEPLOY_NEEDS))
 LONG_deploy = $(ON_PACKAGES) $(DEPLOY_RUN)
 LONG_containers = $(ON_PACKAGES) TEST_SLOTS=4 $(CONTAINERS_RUN) $(ON_PACKAGES) TEST_SLOTS=8 $(KUBERNETES_RUN)
 LONG_costs = $(ON_PACKAGES) SKIFF_SERVER=$(PACKAGED) tests/bench/instructions.py
-
-LONG_upgrade = $(call after,MODE=release deb dist image released-build) $(UPGRADE_RUN)
+LONG_upgrade = $(ON_PACKAGES) $(UPGRADE_RUN)
 
 LONG_static = $(call after,MODE=release static packages) TEST_SLOTS=2 $(STATIC_RUN)
 
