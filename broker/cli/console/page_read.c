@@ -103,12 +103,17 @@ static bool choose_read_partitions(struct page_job *job, struct group_rows *rows
                      rows->count, PARTITIONS_MAX);
 }
 
+static const char *why_unread(const struct group_row *row, const char *otherwise)
+{
+    return row->error == KAFKA_UNSUPPORTED_COMPRESSION_TYPE ? "the leader cannot search by time, because " SNAPPY_MISSING : otherwise;
+}
+
 static void fit_range_to_log(struct scan_range *range)
 {
     const struct group_row *row = range->row;
     if (row->end == ROW_UNKNOWN) {
         range->to = range->from = 0;
-        (void)snprintf(range->trouble, sizeof range->trouble, "it has no leader that answers");
+        (void)snprintf(range->trouble, sizeof range->trouble, "%s", why_unread(row, "it has no leader that answers"));
         return;
     }
     range->from = min_i64(max_i64(range->from, row->start), row->end);
@@ -143,7 +148,9 @@ static bool plan_record_scan(struct page_job *job, struct group_rows *rows, stru
         fit_range_to_log(range);
         is_any_led |= row->end != ROW_UNKNOWN;
     }
-    return is_any_led || page_fail(job, HTTP_UNAVAILABLE, "no leader of these partitions answers: /cluster says what is wrong");
+    if (is_any_led) return true;
+    return page_fail(job, HTTP_UNAVAILABLE, "%s",
+                     why_unread(rows->at, "no leader of these partitions answers: /cluster says what is wrong"));
 }
 
 /* ---- the answer ---------------------------------------------------------------------------------------------------- */

@@ -124,6 +124,8 @@ with restarted_without("libsnappy.so.1"):
     for name, topic, batch in ("a batch", "events", snappy_batch()), ("a batch for a topic with that codec", "converted", w.batch()):
         matches(f"{name} is refused", f"'ErrorCode': {UNSUPPORTED_COMPRESSION},.*libsnappy", refusal(topic, batch))
     same("an offset by time is refused", {UNSUPPORTED_COMPRESSION}, errors("ListOffsets", 7, BY_TIME))
+    by_time = tool("get-offsets", "--bootstrap-server", BROKER, "--topic", "events", "--time", w.START_MS + 1)
+    matches("and a tool names the library", "libsnappy", by_time[1])
     with peer.connect() as member:
         same("a share group gets no record whose delay cannot be read", 0, ask_share("delayed", "ShareFetch", "delayed"))
     with peer.connect() as member:
