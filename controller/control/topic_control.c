@@ -11,6 +11,7 @@
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/placement.h"
+#include "controller/control/reach.h"
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/links.h"
 #include "controller/metadata/quota.h"
@@ -144,6 +145,9 @@ static void add_partition(const struct growth *growth, int32_t partition, struct
 {
     struct partition_state state;
     assignment_first_state(growth->control->image, replicas, growth->min_isr, &state);
+    /* A silent broker would not learn that it leads (E3). If all are silent, the first stays. */
+    for (uint32_t i = state.isr_count; i-- > 0;)
+        if (!reach_is_silent(growth->control->reach, state.isr[i])) state.leader = state.isr[i];
     state.flush_rule = growth->flush_rule;
     records_add_partition(growth->control->records, growth->topic_id, partition, replicas, &state);
 }

@@ -180,6 +180,21 @@ START_TEST(a_broker_that_has_lost_the_controller_is_the_last_to_succeed_a_leader
 }
 END_TEST
 
+START_TEST(a_broker_that_has_lost_the_controller_leads_no_new_partition)
+{
+    struct fixture *f = fixture_create_nodes("", 3);
+    int32_t controller = active_controller_but(f, -1), third = (controller + 2) % 3;
+    absent = (controller + 1) % 3;
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    sim_net_partition(f->sim, 1u << absent, 1u << controller);
+    sim_run_for(f->sim, 2 * SIM_SECOND);
+    fixture_connect_to(f, third);
+    fixture_create_topic_on(f, "idle", (int32_t[]){absent, third, controller}, 3);
+    ck_assert_int_eq(leader_seen_by(f, controller), third);
+    fixture_end(f);
+}
+END_TEST
+
 /* The broker has kept no watch at this controller, so it cannot fall silent there. */
 START_TEST(a_new_controller_gives_no_preferred_partition_to_a_broker_that_it_has_not_heard_of)
 {
@@ -210,6 +225,7 @@ int main(void)
         TEST(m_ack_a_replaced_controller_does_not_acknowledge_a_change_that_it_takes_for_needless),
         TEST_LOOP(a_broker_that_has_lost_the_controller_gets_its_preferred_partition_only_afterwards, 0, 2),
         TEST(a_broker_that_has_lost_the_controller_is_the_last_to_succeed_a_leader),
+        TEST(a_broker_that_has_lost_the_controller_leads_no_new_partition),
         TEST(a_new_controller_gives_no_preferred_partition_to_a_broker_that_it_has_not_heard_of),
     };
     return check_main("cut_off", tests, COUNT_OF(tests), NULL, NULL);
