@@ -257,7 +257,7 @@ $(GEN)/gen/web_files.h: broker/http/web
 # A clone asks git for its commit. In a source archive `git archive` has written it into common/commit.txt; git is not asked there, since it
 # would answer for a repository around the unpacked folder. The header is written only when its text changes.
 # A prerelease is X.Y.Z-alpha.N, -beta.N or -rc.N: Maven would sort another word, such as `dev`, after the release.
-RELEASE := 0.3.0
+RELEASE := 0.4.0-alpha.1
 COMMIT  := $(shell $(if $(wildcard .git),git rev-parse HEAD,cat common/commit.txt) 2>/dev/null | grep -oE '^[0-9a-f]{7}')
 FULL_VERSION := $(RELEASE)$(if $(COMMIT),+$(COMMIT))
 ifeq ($(findstring "$(FULL_VERSION)",$(shell cat $(GEN)/gen/version_text.h 2>/dev/null)),)
