@@ -37,7 +37,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("programs", nargs="*", metavar="PROGRAM")
     parser.add_argument("-t", dest="limit", type=int, default=600, metavar="SECONDS", help="time limit without TEST_LIMIT= (600)")
     parser.add_argument("-o", dest="output", type=Path, default=Path("build/test-output"), metavar="DIR", help="for the programs' output")
-    parser.add_argument("--only-failed", action="store_true", help="runs only the programs that have not passed in earlier runs with this -o")
+    parser.add_argument("--only-failed", action="store_true", help="runs only the programs that earlier runs with this -o did not pass")
     parser.add_argument("--name", help="the first word of the last line")
     parser.add_argument("--times", type=Path, default=Path("build/test-times"), metavar="FILE", help="keeps the programs' seconds")
     parser.add_argument("--skips", type=Path, default=TESTS / "skips.txt", metavar="FILE", help="the skips that CI allows")

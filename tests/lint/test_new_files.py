@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # computes
-"""new_files.py in a tree of its own, without git history: each linter finds a planted fault in a new file, and none looks at an old file."""
+"""new_files.py in a tree of its own, without git history: each linter finds a planted fault in a new file, and none in an old one."""
 
 import os
 import re

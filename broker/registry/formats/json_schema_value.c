@@ -57,9 +57,9 @@ static bool js_refuse_by(struct value_codec *codec, const struct tree *keyword, 
 
 static bool js_check_type(struct value_codec *codec, const struct js_plan *plan, const struct tree *value)
 {
-    static const enum js_kind kinds[] = {
-        [TREE_NULL] = JS_NULL,     [TREE_BOOLEAN] = JS_BOOLEAN, [TREE_INTEGER] = JS_NUMBER, [TREE_REAL] = JS_NUMBER,
-        [TREE_STRING] = JS_STRING, [TREE_ARRAY] = JS_ARRAY,     [TREE_OBJECT] = JS_OBJECT};
+    static const enum js_kind kinds[] = {[TREE_NULL] = JS_NULL,    [TREE_BOOLEAN] = JS_BOOLEAN, [TREE_INTEGER] = JS_NUMBER,
+                                         [TREE_REAL] = JS_NUMBER,  [TREE_STRING] = JS_STRING,   [TREE_ARRAY] = JS_ARRAY,
+                                         [TREE_OBJECT] = JS_OBJECT};
     if (plan->types >> kinds[value->kind] & 1) return true;
     bool is_integer =
         value->kind == TREE_INTEGER || (value->kind == TREE_REAL && !plan->is_draft_4 && js_decimal_of(codec, value).exponent >= 0);

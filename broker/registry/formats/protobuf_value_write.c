@@ -261,8 +261,8 @@ static bool pb_write_field_mask(struct value_codec *codec, const struct pb_plan 
 /* As pb_print_well_known() prints it, a well-known type that is a string may also be an object with its fields. */
 static bool pb_write_content(struct value_codec *codec, const struct pb_plan *plan, const struct tree *json)
 {
-    static const uint8_t value_fields[] = {
-        [TREE_NULL] = 0, [TREE_INTEGER] = 1, [TREE_REAL] = 1, [TREE_STRING] = 2, [TREE_BOOLEAN] = 3, [TREE_OBJECT] = 4, [TREE_ARRAY] = 5};
+    static const uint8_t value_fields[] = {[TREE_NULL] = 0,    [TREE_INTEGER] = 1, [TREE_REAL] = 1, [TREE_STRING] = 2,
+                                           [TREE_BOOLEAN] = 3, [TREE_OBJECT] = 4,  [TREE_ARRAY] = 5};
     if (plan->form == PB_FORM_ONLY_FIELD) return pb_write_field(codec, plan->fields, json);
     if (plan->form == PB_FORM_VALUE) return pb_write_field(codec, &plan->fields[value_fields[json->kind]], json);
     if (json->kind == TREE_OBJECT) {

@@ -49,8 +49,8 @@ static enum parquet_type physical_type_of(const struct column *column)
 
 void parquet_chunk_init(struct parquet_chunk *chunk, const struct column *column, struct levels max, uint64_t seed, size_t *memory)
 {
-    static const size_t widths[] = {
-        [PARQUET_BOOLEAN] = 1, [PARQUET_INT32] = 4, [PARQUET_INT64] = 8, [PARQUET_FLOAT] = 4, [PARQUET_DOUBLE] = 8, [PARQUET_BYTES] = 0};
+    static const size_t widths[] = {[PARQUET_BOOLEAN] = 1, [PARQUET_INT32] = 4,  [PARQUET_INT64] = 8,
+                                    [PARQUET_FLOAT] = 4,   [PARQUET_DOUBLE] = 8, [PARQUET_BYTES] = 0};
     ASSERT(!type_is_nested(column->kind));
     *chunk = (struct parquet_chunk){.column = column, .type = physical_type_of(column), .max = max, .seed = seed | 1};
     chunk->memory = memory;

@@ -5,7 +5,7 @@ import kmsg
 import wire_cases
 from caller import Caller, Closed, logged_in
 from node_process import Node
-from rig import AUTHORIZER, check, eventually, finish, jaas, matches, read, same
+from rig import AUTHORIZER, eventually, finish, jaas, matches, read, same
 from wire_peer import APIS, KEYS, SCHEMA, TOOL_APIS, header
 
 DENIED, INVALID, NO_SUCH_LINK = 31, 42, 91

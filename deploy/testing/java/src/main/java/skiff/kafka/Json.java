@@ -24,7 +24,8 @@ record Json(Object value) {
 
     private static String escape(int c) { return c < ' ' || c == '"' || c == '\\' ? "\\u%04x".formatted(c) : String.valueOf((char) c); }
 
-    Json get(String name) { return new Json(((Map<?, ?>) value).get(name)); }
+    Json get(String name) { return new Json(((Map<?, ?>) value).get(name));
+    }
     List<Json> items() { return ((List<?>) value).stream().map(Json::new).toList(); }
     String text() { return (String) value; }
     long number() { return value == null ? -1 : Long.parseLong(text()); }
