@@ -150,8 +150,6 @@ static inline bool controller_is_active(const struct controller_node *node) { re
 /* controller_node.c */
 void controller_fail(struct controller_node *node, const char *reason);
 void controller_publish_silence(struct controller_node *node);
-/* Takes or leaves the office, as node->raft_leader and the image demand. */
-void controller_follow_leader(struct controller_node *node, int64_t now_us);
 /* Lets the authorizer decide once the image has all that was committed before this node started (U-DENY). */
 void controller_check_caught_up(struct controller_node *node);
 
@@ -339,7 +337,13 @@ void own_change_of_voters(struct controller_node *node);
 
 /* ---- controller_upgrade.c ---- */
 
-void upgrade_create(struct controller_node *node);
+/* While the node waits for the raise, no broker sends a request that would make it check whether it has caught up. So the upgrade calls
+ * `check_caught_up` itself. It calls `follow_leader` if this node leads when the level has risen. */
+struct upgrade_calls {
+    void (*check_caught_up)(struct controller_node *node);
+    void (*follow_leader)(struct controller_node *node, int64_t now_us);
+};
+void upgrade_create(struct controller_node *node, struct upgrade_calls calls);
 void upgrade_destroy(struct controller_node *node);
 /* After the snapshot is loaded, and before Raft starts. */
 void upgrade_begin(struct controller_node *node);

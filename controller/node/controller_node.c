@@ -189,7 +189,8 @@ static void on_election_overdue(struct env_timer *timer, int64_t)
     if (node->leader.id == RAFT_NOBODY) controller_retry_held(node);
 }
 
-void controller_follow_leader(struct controller_node *node, int64_t now_us)
+/* Becomes the active controller or resigns, as node->raft_leader and the image demand. */
+static void controller_follow_leader(struct controller_node *node, int64_t now_us)
 {
     struct raft_node_leader leader = node->raft_leader;
     if (upgrade_is_needed(&node->image) && !MUTANT("serves_before_upgrade")) leader.is_self = false;
@@ -270,7 +271,7 @@ static void init_state(struct controller_node *node)
     log_reports_init(&node->log_reports);
     watch_create(node);
     news_create(node);
-    upgrade_create(node);
+    upgrade_create(node, (struct upgrade_calls){controller_check_caught_up, controller_follow_leader});
     locks_init(&node->locks);
     quotas_init(&node->quotas, env_random64(node->env));
     list_init(&node->waiting);

@@ -45,6 +45,7 @@ struct upgrade_peer {
 
 struct upgrade {
     struct controller_node *node;
+    struct upgrade_calls calls;
     uint32_t from;            /* the level of a pending node; 0: the node is not pending */
     bool is_raised_elsewhere; /* rule 2 */
     struct map peers;         /* node id -> struct upgrade_peer; only while pending */
@@ -267,7 +268,7 @@ static void finish_upgrade(struct upgrade *upgrade, int64_t now_us)
     upgrade->from = 0;
     forget_upgrade_peers(upgrade);
     raft_node_agree_to_upgrade(node->raft, false);
-    if (node->raft_leader.is_self) controller_follow_leader(node, now_us);
+    if (node->raft_leader.is_self) upgrade->calls.follow_leader(node, now_us);
     if (node->config.on_upgraded) node->config.on_upgraded(node->config.user);
 }
 
@@ -276,7 +277,7 @@ static void on_upgrade_timer(struct env_timer *timer, int64_t now_us)
     struct upgrade *upgrade = CONTAINER_OF(timer, struct upgrade, timer);
     struct controller_node *node = upgrade->node;
     if (node->has_failed) return;
-    controller_check_caught_up(node);
+    upgrade->calls.check_caught_up(node);
     if (node->authorizer->is_loaded && node->image.cluster_id[0] && !upgrade_is_needed(&node->image)) {
         finish_upgrade(upgrade, now_us);
         return;
@@ -334,10 +335,11 @@ static uint32_t find_stored_level(const struct controller_node *node)
 
 /* ---- the controller's side ---- */
 
-void upgrade_create(struct controller_node *node)
+void upgrade_create(struct controller_node *node, struct upgrade_calls calls)
 {
     node->upgrade = mem_alloc(sizeof *node->upgrade);
     node->upgrade->node = node;
+    node->upgrade->calls = calls;
     env_timer_init(&node->upgrade->timer, on_upgrade_timer);
 }
 
