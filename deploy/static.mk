@@ -11,7 +11,7 @@ $(STATIC_PROGRAMS): build/static-%/skiff: $(GEN_H) $(GEN)/gen/kmsg_hot.c $(GEN)/
 .PHONY: static $(STATIC_PROGRAMS)
 else
 $(B)/skiff: $(call objects,deploy/static/*.c)
-CFLAGS_MODE += -g0 -DSKIFF_STATIC -isystem $(B)/libraries/include --embed-dir=$(B)/libraries/share
+CFLAGS_MODE += -g0 -DSKIFF_STATIC -isystem $(B)/libraries/include -DLICENSES_FILE='"../../$(B)/libraries/share/licenses.txt"'
 LIBS := $(wildcard $(B)/libraries/lib/*.a)
 ifeq ($(STATIC_TARGET),macos)
 CFLAGS_MODE := $(filter-out -fstack-clash-protection $(HARDEN_aarch64),$(CFLAGS_MODE))

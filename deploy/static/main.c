@@ -9,7 +9,7 @@
 
 /* The libraries' licences must go with every copy of the program. */
 static const unsigned char licenses[] = {
-#embed "licenses.txt"
+#embed LICENSES_FILE
 };
 
 /* A distribution's OpenSSL knows where the trusted certificates are. This one has to be told, also for libcurl and librdkafka. */

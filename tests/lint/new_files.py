@@ -68,7 +68,7 @@ def include_flags(path: str) -> list[str]:
     if path.startswith("tests/"):
         return ["-Ibuild/inc/tests"]
     if path.startswith("deploy/"):
-        return ["-Ibuild/inc/common", "-iquote", "."]
+        return ["-Ibuild/inc/common", "-iquote", ".", '-DLICENSES_FILE="../../LICENSE"']
     folder = os.path.dirname(path)
     return ["-Ibuild/inc/" + folder.replace("/", ".")]
 
