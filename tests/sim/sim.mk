@@ -12,11 +12,10 @@ sim: $(B)/sim
 $(call simulator, sim-planted, tests/sim/gate/planted_presets.c $(filter-out %/presets.c,$(wildcard tests/sim/programs/*.c)))
 release-tests check-sim: $(B)/sim-planted
 
-# PRESET:SEEDS that `make check` runs with sanitizers.
-SIM_PRESETS := all:8 logs:2 groups:1 transactions:1 shares:1 tiers:1 mistakes:4 undeletes:1 flushes:1 store:2 link:1 raft:10 \
-               tables:1 hold:1
+# PRESET:SEEDS that `make check` runs with sanitizers. A seed of `link` or `all` can take a minute with them, so the gate has those.
+SIM_PRESETS := logs:2 groups:1 transactions:1 shares:1 tiers:1 mistakes:4 undeletes:1 flushes:1 store:2 raft:10 tables:1 hold:1
 SIM_RUN_RELEASE := $(foreach preset,$(SIM_PRESETS),'build/release/sim $(firstword $(subst :, ,$(preset)))') \
-                   'tests/sim/gate/test_search.py build/release/'
+                   'build/release/sim link' 'build/release/sim all --seed 1 --runs 40' 'tests/sim/gate/test_search.py build/release/'
 SIM_RUN_ASAN = $(foreach preset,$(SIM_PRESETS),'build/asan/sim $(subst :, --seed 1 --runs ,$(preset))')
 check-sim: sim
 	tests/run.py $(subst build/release/,$(B)/,$(SIM_RUN_RELEASE))

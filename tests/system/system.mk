@@ -10,14 +10,14 @@ NO_TESTS := $(call system,ansible/hosts disks/faulty_node log/real_power_cuts re
               tables/python console/screenshot)
 SYSTEM_TESTS := $(filter-out $(NO_TESTS),$(SYSTEM_PROGRAMS))
 
-CHECK_RUN_ASAN += $(call in,cli,apply reading records reports same_facts) \
+CHECK_RUN_ASAN += $(call in,cli,apply records reports) \
                   $(call in,link,advice ending gaps logins selection standby stuck) \
                   $(call in,registry,checked_topics logins one_node three_nodes) \
                   $(call in,security,acls issuers passwords ports rights sasl tls tool_apis) \
                   $(call in,server,own_address sanitized_nodes) \
                   $(call system,console/logins faults/faults process/nodes store/stores tables/failover)
 
-SYSTEM_RUN_ASAN += $(call in,cli,answers send_again) \
+SYSTEM_RUN_ASAN += $(call in,cli,answers reading same_facts send_again) \
                    $(call in,link,msk rebuilt stale_names wrong_broker) \
                    $(call in,security,implied_listener jks kerberos transition) \
                    $(call system,server/shards store/store_credentials tables/life)
@@ -32,7 +32,7 @@ SYSTEM_RUN += $(call in,backup,compacted disturbed) \
               $(call in,quorum,quorum_changes separate_roles snapshot_catch_up) \
               $(call in,replication,demotion hiccups pause_leader) \
               $(call in,tables,rights unclean) \
-              $(call in,tier,live_copy outages owner restore_cases restore_s3) \
+              $(call in,tier,live_copy outages owner restore restore_cases restore_s3) \
               $(call in,verify,chaos coordinator_outage memory mistakes rewound_pipeline stalled_clients) \
               $(call system,compaction/cleaner_settings demo/local_cluster doctor/saturated kubernetes/hooks security/pools)
 SYSTEM_RUN += 'tests/system/cli/find_and_send.py 1000000' 'tests/system/replication/demotion.py --broker' \
@@ -49,7 +49,7 @@ SOAK_RUN += 'tests/system/soak/soak.sh --minutes 10 --interval 20' 'tests/system
 THREADS_RUN += SKIFF_BUILD=tsan $(call system,server/shards console/sign_on console/acting)
 
 DEPLOY_RUN += $(call in,ansible,example roles secure) \
-              $(call in,install,arm64 fresh_clone package testcontainers) \
+              $(call in,install,arm64 fresh_clone image package testcontainers) \
               $(call in,store,other_stores stores_long)
 CONTAINERS_RUN += $(call in,containers,confined dockerfile drop_in examples first_try limits scanner volumes)
 KUBERNETES_RUN += $(filter-out $(call in,kubernetes,hooks rendering),$(call in,kubernetes,*))

@@ -1,9 +1,10 @@
 # Tests in C. Those of tests/unit need the code alone, those of tests/node the simulator, whose virtual hosts have a disk and a network.
 UNIT := $(patsubst %.c,$(B)/%,$(sort $(shell find tests/unit tests/node -name 'test_*.c')))
 named = $(filter $(addprefix %/test_,$1),$(UNIT))
-# These try every crash point or every field, which takes eight times as long with sanitizers. `make check` runs them in the release
-# build, and `make long-sim` with sanitizers.
-UNIT_SLOW := $(call named,disk_move group_snapshot journal_crash log_clean log_recovery log_torn log_txn request_limits upgrade)
+# These try every crash point or every field, or run whole clusters for long, which takes eight times as long with sanitizers. `make check`
+# runs them in the release build, and `make long-sim` with sanitizers.
+UNIT_SLOW := $(call named,disk_move group_snapshot journal_crash log_clean log_recovery log_torn log_txn request_limits upgrade \
+               failover leader_acks rollback set_aside tier_losses)
 # `make long-sim` runs these a second time, on nodes with three shards. The others look into the files or the timing of one.
 UNIT_SHARDED := $(call named,cluster_admin controller_death cut_off demotion error_versions full_disk group_coordinator handlers log_admin \
                   produce_records produce_refusal produce_txn refusal request_limits schema_check settings_told tiers txn_coordinator waiting_requests)

@@ -4,11 +4,13 @@ if [[ ${1:-} != inside ]]; then
   . "$(dirname "${BASH_SOURCE[0]}")/../../support/features.sh"
   require_features mount-namespaces
   command -v busybox >/dev/null || { echo "1..0 # SKIP image: busybox is not installed"; exit 0; }
-  exec unshare --net "$0" inside
+  exec unshare --net --mount "$0" inside
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 busybox ip link set lo up
 
+# Other tests may be reading the image in build/dist, so this one gets a folder of its own there.
+mkdir -p "$work/dist" "$root/build/dist" && mount --bind "$work/dist" "$root/build/dist" || exit 1
 export PGO=off # a profile would take minutes; fresh_clone.sh and testcontainers.sh have that image
 must "make image, without a network" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
