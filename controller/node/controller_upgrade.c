@@ -228,7 +228,7 @@ static void log_obstacle(struct upgrade *upgrade, enum log_level level, const ch
              upgrade->from, SKIFF_LEVEL_MIN, obstacle);
 }
 
-static void check_upgrade(struct upgrade *upgrade, struct arena *arena, int64_t now_us)
+static void advance_upgrade(struct upgrade *upgrade, struct arena *arena, int64_t now_us)
 {
     struct controller_node *node = upgrade->node;
     bool has_caught_up = node->authorizer->is_loaded;
@@ -284,7 +284,7 @@ static void on_upgrade_timer(struct env_timer *timer, int64_t now_us)
     }
     env_timer_set(node->env, timer, now_us + CHECK_US);
     LOCAL_ARENA(arena, SIZE_MAX);
-    check_upgrade(upgrade, &arena, now_us);
+    advance_upgrade(upgrade, &arena, now_us);
 }
 
 static void become_pending(struct upgrade *upgrade, uint32_t level)
