@@ -32,8 +32,8 @@ class Source:
 
 
 def read_folder(folder: Path) -> Iterator[Source]:
-    """A file that the simulator does not link counts as never run."""
-    objects = [BUILD / path.with_suffix(".o") for path in sorted(folder.glob("*.c")) if "kmsgc" not in path.name]
+    """A file that is compiled for the simulator, but that it does not link, counts as never run."""
+    objects = [BUILD / path.with_suffix(".o") for path in sorted(folder.glob("*.c")) if (BUILD / path.with_suffix(".gcno")).exists()]
     reports = subprocess.run(["gcov", "--branch-probabilities", "--json-format", "--stdout", *objects], capture_output=True, check=True)
     for report in reports.stdout.splitlines():
         for file in json.loads(report)["files"]:

@@ -3,7 +3,7 @@
 MAKE_MUTANTS = $(BUILD) MODE=mutants CFLAGS='-DSKIFF_MUTANTS -g1'
 HUNT = tests/support/mutants/hunt.py$(if $(MUTANT), --mutant $(MUTANT))
 mutants-build:
-	@$(MAKE_MUTANTS) sim $(GATE_NODE_TESTS) $$($(HUNT) --list targets)
+	@$(MAKE_MUTANTS) --silent sim $(GATE_NODE_TESTS) $$($(HUNT) --list targets)
 ON_MUTANTS = $(call after,mutants-build)
 LONG_mutants = $(ON_MUTANTS) $(patsubst %,'$(HUNT) %',$(shell $(HUNT) --list hunters))
 
