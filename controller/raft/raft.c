@@ -522,9 +522,19 @@ static void dispatch_raft(struct raft *raft, const struct raft_event *event)
     }
 }
 
+/* A node opens its files within one turn, in which its clock stands still. No peer can be heard in that time, however long the disk takes,
+ * so it does not count for the waits after a start. */
+static void end_first_turn(struct raft *raft, int64_t now_us)
+{
+    raft->is_in_first_turn = false;
+    if (raft->hear_all_until_us != INT64_MIN) raft->hear_all_until_us += now_us - raft->now_us;
+    if (raft->halted_start_us != RAFT_NEVER) raft->halted_start_us = now_us;
+}
+
 static void begin_raft(struct raft *raft, const struct raft_event *event, struct raft_actions *actions)
 {
     ASSERT(event->now_us >= raft->now_us);
+    if (raft->is_in_first_turn && event->now_us > raft->now_us) end_first_turn(raft, event->now_us);
     *actions = (struct raft_actions){.persist.append_from = 1, .committed_from = 1, .forgetful_id = RAFT_NOBODY};
     raft->actions = actions;
     raft->now_us = event->now_us;
@@ -660,6 +670,7 @@ struct raft *raft_create(const struct raft_config *config, const struct raft_rec
     raft->leader_contact_us = INT64_MIN;
     raft->now_us = now_us;
     raft->random = random;
+    raft->is_in_first_turn = true;
     raft->halted_tell_us = now_us;
     raft->halted_start_us = raft_is_halted(raft) ? now_us : RAFT_NEVER;
     raft->witnessed = recovered->witnessed;

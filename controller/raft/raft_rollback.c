@@ -13,6 +13,8 @@
 #include "controller/raft/raft_state.h"
 
 #define TELL_AGAIN_US 500000
+/* After a start, a node with stored proof listens this long for a later generation. Once it has halted, it must start again to join one. */
+#define START_WAIT_US 2000000
 
 /* ---- foundings ------------------------------------------------------------------------------------------------------- */
 
@@ -269,7 +271,7 @@ void raft_halted_tick(struct raft *raft)
 {
     if (raft->now_us < raft->halted_tell_us) return;
     raft->halted_tell_us = raft->now_us + TELL_AGAIN_US;
-    if (raft->halted_start_us != RAFT_NEVER && raft->now_us - raft->halted_start_us >= TELL_AGAIN_US) raft->halted_start_us = RAFT_NEVER;
+    if (raft->halted_start_us != RAFT_NEVER && raft->now_us - raft->halted_start_us >= START_WAIT_US) raft->halted_start_us = RAFT_NEVER;
     if (raft_stays_halted(raft)) commit_what_is_known(raft);
     raft_probe_all(raft);
 }

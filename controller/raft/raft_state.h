@@ -143,6 +143,7 @@ struct raft {
 
     int64_t election_deadline_us; /* follower: campaign then */
     uint32_t election_attempts;   /* rounds of votes since a leader was known */
+    bool is_in_first_turn;        /* the clock has not moved since raft_create() */
     int64_t hear_all_until_us;    /* after a start, a pre-vote waits for every voter until then (raft_election.c) */
     int64_t leader_probe_us;      /* no probe for a leader that we only heard of before then */
 

@@ -76,6 +76,7 @@ static void check_all_halt_and_name(int32_t keeper)
     (void)snprintf(command, sizeof command, "stop node %d and run `skiff recover --config FILE` there", keeper);
     for (int32_t node = 0; node < f->node_count; node++) {
         AWAIT(proof_of(node) && proof_of(node)->keeper.id == keeper);
+        AWAIT(raft_stays_halted(raft_node_raft(controller_node_raft(f->nodes[node].controller))));
         sim_run_for(f->sim, SIM_SECOND);
         ck_assert(advice_of(node) && strstr(advice_of(node), command));
         ck_assert_ptr_null(fixture_ask(f, API_API_VERSIONS, 0, &(struct api_versions_request){0}));

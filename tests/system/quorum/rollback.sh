@@ -42,10 +42,11 @@ done
 check "nothing is written" fails_with . write kept 101 101 -X message.timeout.ms=1000
 cluster stop 1
 must "the intact node is recovered" shows 'This is the original history' recover 1
-cluster stop 0
 cluster restart 1
-must "a node that still runs ends, and says why" await 30 has_logged 2 'this node exits: its quorum was replaced'
-for node in 0 2; do cluster restart "$node"; done
+for node in 0 2; do
+  must "node $node ends, and says why" await 30 has_logged "$node" 'this node exits: its quorum was replaced'
+  cluster restart "$node"
+done
 must "all replicas are in sync" await 60 has_isr 1 '.,.,.'
 check "the others get their votes back" await 30 shows '"voters":\[0,1,2\]' quorum add 0 2 --json
 check "records are written" write kept 101 200

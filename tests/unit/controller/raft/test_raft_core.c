@@ -802,6 +802,25 @@ START_TEST(a_full_disk_takes_no_proposal_and_no_office)
 }
 END_TEST
 
+START_TEST(a_slow_start_does_not_shorten_the_waits_for_the_peers)
+{
+    struct raft_config config = config_of(0, 3);
+    struct raft_recovered recovered = {.hard_state = {.term = 1, .vote = RAFT_NO_MEMBER, .cluster_id = cluster}, .first_index = 1};
+    for (uint8_t i = 0; i < 3; i++) raft_voters_put(&recovered.hard_state.founders, member(i, (uint8_t)(10 + i)));
+    recovered.hard_state.rollback = (struct raft_rollback){.fork_index = 1, .keeper.id = RAFT_NOBODY};
+    struct fixture f = {.raft = raft_create(&config, &recovered, 0, 1)};
+    step(&f, (struct raft_event){.type = RAFT_TICK});
+    f.now_us = 60000L * MS;
+    step(&f, (struct raft_event){.type = RAFT_TICK});
+    ck_assert(!raft_stays_halted(f.raft));
+    ck_assert_int_eq(f.raft->hear_all_until_us, f.now_us + config.election_timeout_us);
+    f.now_us += 60000L * MS;
+    step(&f, (struct raft_event){.type = RAFT_TICK});
+    ck_assert(raft_stays_halted(f.raft));
+    raft_destroy(f.raft);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -835,6 +854,7 @@ int main(void)
         TEST(a_chunk_that_comes_again_is_answered_when_the_snapshot_is_there),
         TEST(a_heartbeat_commits_nothing_while_a_snapshot_is_installed),
         TEST(a_full_disk_takes_no_proposal_and_no_office),
+        TEST(a_slow_start_does_not_shorten_the_waits_for_the_peers),
     };
     return check_main("raft_core", tests, COUNT_OF(tests), NULL, NULL);
 }
