@@ -40,7 +40,7 @@ test: ## run the tests of the folders with changes, or of DIR=broker/storage/log
 # ---- the long tests ------------------------------------------------------------------------------------------------------------------
 # Each group is LONG_NAME: builds, and the programs that need them. Builds run in the order in which these groups first name them.
 # Two cores have eight slots for scripts.
-LONG_GROUPS := system deploy containers sim mutants upgrade static threads soak compat clients model costs
+LONG_GROUPS := system deploy containers upgrade static threads soak compat clients model costs sim mutants
 
 LONG_system = $(ON_RELEASE) $(SYSTEM_RUN) TEST_SLOTS=8 $(DEMANDING_RUN) $(ON_ASAN) $(SYSTEM_RUN_ASAN)
 
@@ -53,10 +53,9 @@ LONG_upgrade = $(ON_PACKAGES) $(UPGRADE_RUN)
 
 LONG_static = $(call after,MODE=release static packages) TEST_SLOTS=2 $(STATIC_RUN)
 
-# The simulator has one thread, so the thread sanitizer can find nothing in tests/node.
-threads-build: $(B)/skiff $(filter $(B)/tests/unit/%,$(UNIT))
+threads-build: $(B)/skiff $(UNIT)
 ON_TSAN = $(call after,MODE=tsan threads-build)
-LONG_threads = $(ON_TSAN) $(patsubst $(B)/%,build/tsan/%,$(filter $(B)/tests/unit/%,$(UNIT))) $(THREADS_RUN)
+LONG_threads = $(ON_TSAN) $(UNIT_WITH_THREADS:%.c=build/tsan/%) $(THREADS_RUN)
 
 LONG_soak = $(ON_TSAN) TEST_SLOTS=2 $(SOAK_RUN)
 

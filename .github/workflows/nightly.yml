@@ -42,7 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        search: ['sim-search MINUTES=60', soak, fuzz, analyze]
+        search: ['sim-search MINUTES=60', oracle-search, soak, fuzz, analyze]
     runs-on: ubuntu-24.04
     container:
       image: python:3.15-bookworm

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 OLD_FILES = Path("tests/lint/old_files.txt")
-OLD_FILES_MAX = 1930  # only ever lowered
+OLD_FILES_MAX = 1929  # only ever lowered
 LINTERS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "skiff/linters"  # deploy/deps.sh fills it
 NODE_MODULES = LINTERS / "node/node_modules"
 SUFFIXES = {".c": "c", ".h": "c", ".sh": "shell", ".bash": "shell", ".py": "python", ".js": "js", ".mjs": "js", ".cjs": "js"}

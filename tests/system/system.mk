@@ -49,7 +49,7 @@ SOAK_RUN += 'tests/system/soak/soak.sh --minutes 10 --interval 20' 'tests/system
 THREADS_RUN += SKIFF_BUILD=tsan $(call system,server/shards console/sign_on console/acting)
 
 DEPLOY_RUN += $(call in,ansible,example roles secure) \
-              $(call in,install,arm64 fresh_clone image package testcontainers) \
+              $(call in,install,arm64 image package source_archive testcontainers) \
               $(call in,store,other_stores stores_long)
 CONTAINERS_RUN += $(call in,containers,confined dockerfile drop_in examples first_try limits scanner volumes)
 KUBERNETES_RUN += $(filter-out $(call in,kubernetes,hooks rendering),$(call in,kubernetes,*))

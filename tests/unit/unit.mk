@@ -1,5 +1,8 @@
 # Tests in C. Those of tests/unit need the code alone, those of tests/node the simulator, whose virtual hosts have a disk and a network.
-UNIT := $(patsubst %.c,$(B)/%,$(sort $(shell find tests/unit tests/node -name 'test_*.c')))
+# The thread sanitizer gets only those that start threads.
+UNIT_WITH_THREADS := $(sort $(shell grep -rlE --include='test_*.c' 'io_create|pthread_create' tests/unit))
+UNIT_SOURCES := $(if $(filter tsan,$(MODE)),$(UNIT_WITH_THREADS),$(sort $(shell find tests/unit tests/node -name 'test_*.c')))
+UNIT := $(UNIT_SOURCES:%.c=$(B)/%)
 named = $(filter $(addprefix %/test_,$1),$(UNIT))
 # These try every crash point or every field, or run whole clusters for long, which takes eight times as long with sanitizers. `make check`
 # runs them in the release build, and `make long-sim` with sanitizers.

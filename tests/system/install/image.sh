@@ -11,7 +11,7 @@ busybox ip link set lo up
 
 # Other tests may be reading the image in build/dist, so this one gets a folder of its own there.
 mkdir -p "$work/dist" "$root/build/dist" && mount --bind "$work/dist" "$root/build/dist" || exit 1
-export PGO=off # a profile would take minutes; fresh_clone.sh and testcontainers.sh have that image
+export PGO=off # a profile would take minutes; the tests of containers have that image
 must "make image, without a network" build_with "$root" "$(page_block docs/operate/containers.md 'make image')" --old-file=build/release/skiff
 tar -C "$work" -xf "$(built "skiff-*-image-$arch.tar")"
 check_image_size "$(built "skiff-*-image-$arch.tar")"
