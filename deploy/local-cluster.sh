@@ -180,7 +180,7 @@ launch() { # NODE
   [[ -x $server ]] || die "$server does not exist: run 'make' first"
   (
     close_inherited_files
-    # Clients of localhost may try ::1. The config cannot say localhost: Skiff 0.1.0 would listen on ::1 only.
+    # Clients of localhost may try ::1. The config cannot say localhost, for which Apache Kafka needs a hosts file.
     export SKIFF_LISTEN_BOTH_LOOPBACKS=1
     export SKIFF_CORES=${SKIFF_CORES:-1}
     exec setsid "$server" server --config "$dir/$1/server.properties" </dev/null >>"$dir/$1/log" 2>&1

@@ -25,7 +25,7 @@
     "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3\nshare.coordinator.state.topic.num.partitions=3\n"
 /* The console may do what the clients' port allows everybody anyway. */
 #define OPEN_CONSOLE_SETTINGS "admin.http.records=write\nadmin.http.changes=true\n"
-/* The test packages of older releases read records there, also with TLS or SASL. The nodes' own port allows everybody that, too. */
+/* Whoever debugs a test may read its records there, also with TLS or SASL. The nodes' own port allows everybody that, too. */
 #define FIXTURE_CONSOLE_SETTINGS "admin.http.records=read\n"
 
 static const int STOP_SIGNALS[] = {SIGTERM, SIGINT, SIGHUP};

@@ -14,7 +14,7 @@
 #define ANY_PORT_TRIES 32
 
 /* Set to 1, a listener on 127.0.0.1 also listens on ::1. deploy/local-cluster.sh uses it in place of "localhost" in its configs, which
- * other programs read, too: Skiff 0.1.0 would listen on ::1 only, and Apache Kafka needs a hosts file. */
+ * Apache Kafka reads, too. Kafka needs a hosts file for that name. */
 #define BOTH_LOOPBACKS_VARIABLE "SKIFF_LISTEN_BOTH_LOOPBACKS"
 
 union listen_address {

@@ -19,6 +19,8 @@ bench-busy-core: all $(B)/disk-fault.so
 	tests/bench/busy_core.py
 bench-console: all
 	tests/bench/console_scan.py
+bench-turns: all $(B)/turn-meter.so
+	tests/system/security/costs.py --all --turns
 bench-request-percentage: all $(B)/limits
 	tests/bench/request_percentage.sh
 bench-packages: packages
@@ -36,4 +38,4 @@ MEASURED = SKIFF_SERVER=$(abspath $(or $(SKIFF_SERVER),$(PACKAGED)))
 check-instructions: all
 	$(MEASURED) tests/run.py -t 1800 tests/bench/instructions.py
 .PHONY: check-instructions bench bench-tools bench-link bench-packages bench-security bench-tables bench-record-checks \
-        bench-busy-core bench-console bench-request-percentage
+        bench-busy-core bench-console bench-request-percentage bench-turns

@@ -131,7 +131,6 @@ for i in 0 1 2; do
   check "node $i: the registry on ::1" serves_http "::1:$((8081 + i))" /
 done
 same "bootstrap names 127.0.0.1" 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 "$(cluster bootstrap)"
-# Skiff 0.1.0 would listen on ::1 only.
 check "the config names no localhost" lacks '//localhost' cat "$work/cluster/0/server.properties"
 for i in 0 1 2; do cluster kill "$i"; done
 cluster clean

@@ -115,7 +115,7 @@ def test_older_packages():
     process, cluster = start("--nodes", "1", "--stdin-commands", *(word for each in sasl for word in ("--override", each)))
     assert eventually(lambda: "waiting_since" not in send(process, 'send {"topic": "orders", "value": "b2Fy"}'))
     page = http(cluster["admin_url"] + "/topics/orders/records")
-    same("older packages read records over HTTP, also with SASL", ["oar"], [row["value"] for row in page["records"]])
+    same("the console of a test's cluster shows records, also with SASL", ["oar"], [row["value"] for row in page["records"]])
     process.communicate()
     secured = *sasl, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
     process, cluster = start("--nodes", "1", "--stdin-commands", *(word for each in secured for word in ("--override", each)))

@@ -1,7 +1,9 @@
 #!/usr/bin/env -S PYTHONPATH=tests/support:tests/compat:tests/system/registry python3 -B
 """No request ends a node, takes it beyond its memory, or holds its loop: every list of every API, and every HTTP route, on a node with much
 state.
-  costs.py [--all] [API...] [Batches] [Routes | /PATH...]    --all: every version whose lists differ, both listeners, and more sizes
+  costs.py [--all] [--turns] [API...] [Batches] [Routes | /PATH...]
+--all tries every version whose lists differ, both listeners, and more sizes. --turns is a benchmark: it fails for a turn of more than
+100 ms. Without it, only a turn that would cost the node its session fails.
 "Batches" stands for compressed batches and checked topics. The node runs in a control group where one can be made.
 
 The APIs are those that the node announces, so a new one is in the test by itself.
@@ -27,7 +29,7 @@ from visitor import RegistryNode
 from wire_peer import APIS, SCHEMA, TOOL_APIS, Peer, error_codes, header
 
 MEMORY_MB = 512
-HELD_MS_MAX = 100
+HELD_MS_MAX = 100 if "--turns" in sys.argv else 3000
 ACLS = 200_000
 TRIES = 5  # a turn also pays for what the host does meanwhile, such as finding memory for a new page
 IS_FULL = "--all" in sys.argv

@@ -67,7 +67,10 @@ cd "$work" || exit 1
 
 runner=(chroot "$work/empty" /skiff)
 serve_in empty
-check "localhost needs no name server" "${in_network[@]}" timeout 4 "${runner[@]}" topics --list --bootstrap-server $plain
+sent_datagrams() { "${in_network[@]}" awk '$1 == "Udp:" && $5 ~ /^[0-9]/ { print $5 }' /proc/net/snmp; }
+before=$(sent_datagrams)
+check "a command finds localhost" tool $plain topics --list
+same "and asks no name server for it" "${before:-no count}" "$(sent_datagrams)"
 same "patterns may have escapes" to-lz4 "$(tool $plain topics --list --topic 't[o\]][a\-z]\.?lz\d')"
 same "also a consumer's" "record 1" "$(tool $plain console-consumer --include 'to[a\-z]lz4' --from-beginning --max-messages 1)"
 for command in topics:--list console-consumer:--topic=t; do
