@@ -95,6 +95,7 @@ struct key_sample {
     enum partitioner usual; /* that nearly all keys follow; PARTITIONER_COUNT: none */
     struct sampled_key *keys;
     size_t count;
+    bool lacks_snappy;
 };
 
 static uint64_t sampled_hash(struct slice key) { return (uint64_t)crc32c(key) << 32 | murmur2_key_hash(key); }
@@ -128,6 +129,7 @@ static void sample_batches(struct key_sample *sample, int32_t partition, int64_t
         struct record_iterator it;
         struct record record;
         enum err err = record_iterator_init(&it, &batch, SAMPLE_OPENED_BYTES);
+        sample->lacks_snappy |= err == ERR_NO_SNAPPY;
         while (!err && sample->count < end && record_iterator_next(&it, &record)) {
             /* A tombstone may be an earlier try that has missed its key. */
             if (record.offset < from || !record.key.p || !record.value.p) continue;
@@ -207,6 +209,11 @@ struct key_sample *key_sample_take(struct client *client, struct slice topic, in
     client->core->timeout_us = timeout_us;
     sample->usual = find_usual_partitioner(sample);
     return sample;
+}
+
+const char *key_sample_doubt(const struct key_sample *sample)
+{
+    return sample->lacks_snappy ? "the partition of its key cannot be checked, because " SNAPPY_MISSING : NULL;
 }
 
 struct key_home key_sample_find(const struct key_sample *sample, struct slice key, int32_t chosen)

@@ -18,6 +18,8 @@ struct key_sample;
 /* Reads about 200 of the newest records of up to 64 partitions, beginning with those where `key` may be. It stops after 8 MiB or a second,
  * and reads nothing without the right to. The sample lives in the client's arena, and may be empty. */
 struct key_sample *key_sample_take(struct client *client, struct slice topic, int32_t partition_count, struct slice key);
+/* Why the sample may lack keys that it should have, or NULL. */
+const char *key_sample_doubt(const struct key_sample *sample);
 
 struct key_home {
     int32_t partition;            /* -1: the sample knows no better one */

@@ -45,24 +45,27 @@ static void warn_of_format(struct page_job *job, struct plain_record record, str
 }
 
 /* The sample has only the newest records, but the source shows where its own key lives, however old it is. */
-static struct key_home find_key_home(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted)
+static struct key_home find_key_home(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted,
+                                     const char **doubt)
 {
     struct slice key = posted->record.key;
     const struct scan_pick *source = posted->source.count > 0 ? posted->source.at : NULL;
     const struct group_row *former = source && source->record.key.p && slice_equal(source->record.key, key) ? source->range->row : NULL;
     if (former && slice_equal(former->topic, row->topic) && former->partition != row->partition)
         return (struct key_home){former->partition, true, PARTITIONER_COUNT};
-    return key_sample_find(key_sample_take(job->client, row->topic, (int32_t)count, key), key, row->partition);
+    const struct key_sample *sample = key_sample_take(job->client, row->topic, (int32_t)count, key);
+    *doubt = key_sample_doubt(sample);
+    return key_sample_find(sample, key, row->partition);
 }
 
 static void warn_of_partition(struct page_job *job, const struct group_row *row, size_t count, const struct posted_record *posted,
                               struct writer *warnings)
 {
     if (!posted->record.key.p || count == 1 || page_parameter(job, "partition").p) return;
-    struct key_home home = find_key_home(job, row, count, posted);
-    if (home.partition < 0) return;
-    writer_bytes(warnings, arena_printf(job->arena, "\nIt may %s: %s.", posted->record.value.p ? "be read out of order" : "delete nothing",
-                                        key_home_text(job->arena, home, row->partition)));
+    const char *reason = NULL, *harm = posted->record.value.p ? "be read out of order" : "delete nothing";
+    struct key_home home = find_key_home(job, row, count, posted, &reason);
+    if (home.partition >= 0) reason = key_home_text(job->arena, home, row->partition);
+    if (reason) writer_bytes(warnings, arena_printf(job->arena, "\nIt may %s: %s.", harm, reason));
 }
 
 static void warn_of_transaction(struct page_job *job, const struct scan_pick *source, struct writer *warnings)

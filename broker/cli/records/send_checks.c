@@ -132,6 +132,8 @@ static void check_key_partition(struct send_checks *checks, struct slice key, in
                          partitioner_name(home.partitioner));
     else if (home.partition >= 0)
         send_checks_note(checks, "%s; add --partition %d to send it there", key_home_text(&console->arena, home, chosen), home.partition);
+    else if (key_sample_doubt(checks->sample))
+        send_checks_note(checks, "%s", key_sample_doubt(checks->sample));
     else
         return;
     checks->is_done_with_keys = true;

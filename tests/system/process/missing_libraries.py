@@ -103,9 +103,11 @@ for topic, *settings in (
     ["delayed", "share.delay.headers.enable=true"],
     ["dlq.events", "errors.deadletterqueue.group.enable=true"],
     ["checked", "schema.check=content"],
+    ["keyed", "--partitions", "2"],
 ):
     create(topic, *settings)
 store("events", snappy_batch())
+store("keyed", snappy_batch())
 store("delayed", snappy_batch([(b"delay-ms", b"86400000")]))
 schema_id = eventually(lambda: isinstance(found := registry.ask("POST", "/subjects/checked-value/versions", PATTERN), dict) and found)["id"]
 guid = registry.get("/subjects/checked-value/versions/1")["guid"]
@@ -126,6 +128,7 @@ with restarted_without("libsnappy.so.1"):
     same("an offset by time is refused", {UNSUPPORTED_COMPRESSION}, errors("ListOffsets", 7, BY_TIME))
     by_time = tool("get-offsets", "--bootstrap-server", BROKER, "--topic", "events", "--time", w.START_MS + 1)
     matches("and a tool names the library", "libsnappy", by_time[1])
+    matches("so does the check of a key's partition", "libsnappy", admin("produce", "keyed", "--key", "k", "value")[1])
     with peer.connect() as member:
         same("a share group gets no record whose delay cannot be read", 0, ask_share("delayed", "ShareFetch", "delayed"))
     with peer.connect() as member:
