@@ -167,13 +167,18 @@ static void take_refusal(struct broker_shard *shard, struct shard_turn *turn)
 
 static void end_after_refusal(struct broker_node *node, bool) { node->options.on_failed(node->options.user, node->refusal); }
 
+/* A node without metadata learns the cluster's level only now. */
+#define LOWER_LEVEL_STEPS                                                                                                                  \
+    ": if the cluster runs an earlier release, upgrade its nodes to 0.3.0 and run `skiff cluster upgrade`, or stop all nodes and start "   \
+    "them on this release (docs/operate/upgrade.md#from-a-lower-level)"
+
 void broker_node_on_refused(struct broker_node *node, enum kafka_error error, const char *message)
 {
     const char *way_out =
         error == KAFKA_INCONSISTENT_CLUSTER_ID
             ? ": its log.dirs were made for another cluster than the controllers' metadata: name that cluster's controllers in "
               "controller.quorum.voters, or choose other log.dirs"
-        : error == KAFKA_UNSUPPORTED_VERSION ? ": bring the cluster to a skiff.version that this release has (docs/operate/upgrade.md)"
+        : error == KAFKA_UNSUPPORTED_VERSION ? LOWER_LEVEL_STEPS
                                              : "";
     (void)snprintf(node->refusal, sizeof node->refusal, "the controller refuses broker %d: %s (%s)%s", config_node_id(node->options.config),
                    message && *message ? message : kafka_error_message(error), kafka_error_name(error), way_out);

@@ -252,6 +252,19 @@ static void forget_upgrade_peers(struct upgrade *upgrade)
     map_deinit(&upgrade->peers);
 }
 
+static void warn_of_lagging_replicas(const struct controller_node *node)
+{
+    const struct image_topic *topic = NULL;
+    int64_t count = 0;
+    for (uint32_t at = 0; (topic = image_next_topic(&node->image, &at));)
+        for (const struct image_partition *each = topic->partitions; each < topic->partitions + topic->partition_count; each++)
+            count += each->isr_count + each->elr_count < each->replica_count;
+    if (count > 0)
+        log_line(env_logger(node->env), LOG_WARN, "controller",
+                 "%lld partition(s) had a replica that was not in sync. It may now set aside records that were never acknowledged" MANUAL,
+                 (long long)count);
+}
+
 static void finish_upgrade(struct upgrade *upgrade, int64_t now_us)
 {
     struct controller_node *node = upgrade->node;
@@ -265,6 +278,7 @@ static void finish_upgrade(struct upgrade *upgrade, int64_t now_us)
         (void)snprintf(text, sizeof text, "raised skiff.version from %u to %d", upgrade->from, SKIFF_LEVEL_MIN);
         audit_own_change(&node->authorizer->audit, node->config.raft.node_id, "upgrade", slice_str(text));
     }
+    if (node->raft_leader.is_self) warn_of_lagging_replicas(node);
     upgrade->from = 0;
     forget_upgrade_peers(upgrade);
     raft_node_agree_to_upgrade(node->raft, false);

@@ -63,6 +63,12 @@ def running_cluster() -> None:
         same("its files are unchanged", [], [path for path in before | after if before.get(path) != after.get(path)])
         launch(OLD, node)
         check("the earlier release starts on them", node.await_start() and has_all(cluster))
+    empty = cluster.add_broker(Node("empty", {"PLAINTEXT": "PLAINTEXT"}, {}, node_id=4))
+    launch(NEW, empty)
+    comes_to_log("a node without data names the steps, too", empty, "runs an earlier release.*0.3.0.*skiff cluster upgrade")
+    empty.kill()
+    cluster.nodes.remove(empty)
+    cluster.use_listener(cluster.listener)
     same("the level is unchanged", "8", level_of(cluster))
 
     cluster.stop()
