@@ -12,7 +12,7 @@ $(call tool, tests/compat/config_values.c, $(call archives,common/config))
 $(call tool, tests/compat/schema_answers.c, $(call archives,broker/registry/formats))
 $(call tool, tests/compat/write_log.c, $(call archives,broker/storage/log) $(call archives,common/io))
 
-# A run needs 3,000 sequences to reach every version.
+# A run needs 3,000 sequences to succeed in every version.
 oracle-search: release-build ## send fresh random sequences of requests to Skiff and to Apache Kafka, and compare the responses
 	tests/compat/oracle/sequences.sh --seed $$SRANDOM --count 3000
 .PHONY: oracle-search

@@ -23,6 +23,7 @@ DEEP_STATES = {
     "Produce": ("an ACL stops a producer", r"'ErrorCode': 29"),
 }
 SEQUENCES_FOR_ALL_VERSIONS = 3000
+UNSUCCESSFUL_VERSIONS_MAX = 6  # in a shorter run, which must still have compared them
 
 
 class Reach:
@@ -30,6 +31,7 @@ class Reach:
         self.versions = versions
         self.sequences = self.ended_early = 0
         self.responses: Counter[str] = Counter()
+        self.compared: set[tuple[str, int]] = set()
         self.successes: dict[str, Counter[int]] = defaultdict(Counter)
         self.errors: dict[str, set[int]] = defaultdict(set)
         self.states: Counter[str] = Counter()
@@ -43,6 +45,7 @@ class Reach:
             if isinstance(exchange.response, dict):
                 api, errors = exchange.request.api, errors_of(exchange.response)
                 self.responses[api] += 1
+                self.compared.add((api, exchange.request.version))
                 self.errors[api].update(errors)
                 if not errors:
                     self.successes[api][exchange.request.version] += 1
@@ -69,8 +72,11 @@ class Reach:
 
     def gaps(self) -> list[str]:
         gaps = [f"{api} never succeeded" for api in APIS if not self.successes[api]]
-        if self.sequences >= SEQUENCES_FOR_ALL_VERSIONS:
-            gaps += [f"{api} {v} never succeeded" for api in APIS for v in self.versions[api] if v not in self.successes[api]]
+        versions = [(api, version) for api in APIS for version in self.versions[api]]
+        gaps += [f"{api} {version} was never compared" for api, version in versions if (api, version) not in self.compared]
+        unsuccessful = [f"{api} {version} never succeeded" for api, version in versions if version not in self.successes[api]]
+        if len(unsuccessful) > (0 if self.sequences >= SEQUENCES_FOR_ALL_VERSIONS else UNSUCCESSFUL_VERSIONS_MAX):
+            gaps += unsuccessful
         gaps += [f"not reached: {name}" for api, (name, _) in DEEP_STATES.items() if not self.states[api]]
         if self._share_of_successes() < 0.6:
             gaps.append("fewer than 60 % of the requests succeeded")

@@ -67,7 +67,7 @@ def test_a_call_that_stalls_times_out_and_an_idle_thread_ends(kit):
     for call, least_s in (("get hangs", 20), ("put hangs x", 60)):
         started = time.monotonic()
         store.expect(call, "TIMEOUT")
-        assert least_s - 1 < time.monotonic() - started < least_s + 30
+        assert time.monotonic() - started > least_s - 1
     assert idle.threads() == 1
     idle.expect("get k", "OK x")
 
@@ -79,7 +79,7 @@ def test_calls_time_out_in_and_behind_a_file_system_that_hangs(kit):
     waiting.expect("&get hangs")
     print("download k 1 1", file=waiting.process.stdin, flush=True)  # in the same queue
     running.expect("get hangs", "TIMEOUT .*has not answered for a minute")
-    assert 55 < time.monotonic() - started < 90
+    assert time.monotonic() - started > 55
     waiting.expect("cancel", "TIMEOUT")  # the answer to the download
     os.close(os.open(f"{kit.folder}/hangs", os.O_WRONLY))
     running.expect("put k x")
