@@ -59,8 +59,7 @@ LONG_threads = $(ON_TSAN) $(UNIT_WITH_THREADS:%.c=build/tsan/%) $(THREADS_RUN)
 
 LONG_soak = $(ON_TSAN) TEST_SLOTS=2 $(SOAK_RUN)
 
-# Kafka's nodes live for seconds here, so the optimizing compiler of their JVMs would only take CPU time from the tests.
-WITH_KAFKA = $(ON_RELEASE) TEST_SLOTS=2 KAFKA_NODE_OPTS=-XX:TieredStopAtLevel=1
+WITH_KAFKA = $(ON_RELEASE) TEST_SLOTS=2
 LONG_compat = $(ON_RELEASE) TEST_SLOTS=8 $(ORACLE_RUN) $(WITH_KAFKA) $(COMPAT_RUN)
 LONG_clients = $(ON_RELEASE) TEST_SLOTS=4 $(SUITES_RUN) $(WITH_KAFKA) $(CLIENTS_RUN)
 
@@ -69,6 +68,7 @@ LONG_OUTPUT := build/long
 RUN_LONG = $(call PREPARE,long) && tests/run.py --name long -t 3600 -o $(LONG_OUTPUT) $2 $(foreach group,$1,$(LONG_$(group)))
 LONG_GOALS := long long-failed $(LONG_GROUPS:%=long-%)
 $(LONG_GOALS) soak: export PATH := $(PATH):$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/skiff/servers/bin
+$(LONG_GOALS): export KAFKA_SHORT_LIVED := 1
 long: ## run all long tests, and list the programs that failed
 	@$(call RUN_LONG,$(LONG_GROUPS))
 long-failed: ## run those programs again

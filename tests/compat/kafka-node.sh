@@ -14,6 +14,5 @@ if [[ ! -e ${data%%,*}/meta.properties ]] && grep -q '^process.roles=' "$config"
   kafka_java -Xshare:auto -XX:TieredStopAtLevel=1 kafka.tools.StorageTool format --cluster-id="$cluster_id" -c "$config"
 fi
 [[ $1 == server ]] || exit 0
-exec java -Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
-  -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true ${KAFKA_NODE_OPTS-} \
-  -Dorg.slf4j.simpleLogger.defaultLogLevel="${KAFKA_LOG_LEVEL:-warn}" -cp "$kafka_dir/libs/*" kafka.Kafka "$config"
+kafka_prefix='exec' kafka_java -Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
+  -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true ${KAFKA_NODE_OPTS-} kafka.Kafka "$config"
