@@ -96,7 +96,7 @@ LIBS := -luv -lzstd -llz4 -lz -lprotobuf-c -ldl -pthread
 # Looked for once, before the first file is compiled: one message with everything that is missing, not the first compiler error.
 NEEDED_HEADERS := uv.h openssl/ssl.h zstd.h lz4frame.h zlib.h snappy-c.h protobuf-c/protobuf-c.h microhttpd.h jansson.h librdkafka/rdkafka.h curl/curl.h pcre2.h yaml.h
 # These goals need no compiler, or install what they need before they call make again.
-WITHOUT_TOOLS := clean help version deps demo check lint long long-% soak tested-clients
+WITHOUT_TOOLS := clean help version deps demo check lint site long long-% soak tested-clients
 ifneq ($(filter-out $(WITHOUT_TOOLS),$(or $(MAKECMDGOALS),all)),)
 ifneq ($(file <build/tools-found),$(BUILD_CC))
 $(if $(shell deploy/compiler.sh '$(BUILD_CC)'),,$(error Skiff needs GCC 16 or clang 22, and '$(BUILD_CC)' is neither. 'make deps' installs clang-22 on Debian))

@@ -1,9 +1,9 @@
 #!/bin/bash
 # deps.sh [SET]...: installs what is missing for these sets.
 #
-#   build, demo, image, static   `make`, and `make` with the goal of that name
-#   tests, lint, long            `make check`, `make lint` and `make long`
-#   servers                      the servers of some long tests, which nobody should get unasked
+#   build, demo, image, site, static   `make`, and `make` with the goal of that name
+#   tests, lint, long                  `make check`, `make lint` and `make long`
+#   servers                            the servers of some long tests, which nobody should get unasked
 #
 # Debian and Ubuntu, as root or through sudo.  Elsewhere, or without the right to install, it lists what is missing and fails.
 set -u
@@ -34,6 +34,7 @@ python_readers=(pyiceberg==0.12.0 pyarrow==27.0.0) # for the tests of tables
 node_linters=(eslint@10.18.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2 @types/node@26.6.13)
 # Debian has none of these, and their makers do not publish them on PyPI or npm.
 conda_linters=(actionlint==1.7.12 kubernetes-helm==4.2.0)
+conda_site=(mdbook==0.5.2 mdbook-mermaid==0.17.0 lychee==0.23.0)
 conda_servers=(micromamba==2.9.0 seaweedfs==4.18 minio-server==2025.01.20.14.49.07 terraform==1.15.5)
 
 sets=" $* "
@@ -42,7 +43,7 @@ has_set() { # NAME...: whether one of these was asked for
   return 1
 }
 for name; do
-  [[ $name =~ ^(build|demo|image|static|tests|lint|long|servers)$ ]] || { sed -n '2,6s/^# \?//p' "$0" >&2; exit 2; }
+  [[ $name =~ ^(build|demo|image|site|static|tests|lint|long|servers)$ ]] || { sed -n '2,6s/^# \?//p' "$0" >&2; exit 2; }
 done
 want=("${build[@]}") optional=()
 has_set long && sets+='tests static ' want+=("${long[@]}") optional+=("${optional_long[@]}")
@@ -52,7 +53,7 @@ has_set static && want+=("${static[@]}")
 has_set tests && want+=("${tests[@]}") optional+=("${optional_tests[@]}")
 has_set lint && want+=("${lint[@]}") optional+=("${optional_lint[@]}")
 has_set servers && want+=("${servers[@]}")
-if has_set static tests lint servers && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null; then
+if has_set site static tests lint servers && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null; then
   echo "This needs Python 3.15 as python3, but PATH has $(python3 --version 2>/dev/null || echo none). Install it, for example with pyenv or uv." >&2
   exit 1
 fi
@@ -81,13 +82,14 @@ install_pinned() { # INSTALLER FOLDER PACKAGE...
   if "$@" >"$log" 2>&1; then echo "${*:3}" >"$2/installed"; else tail -5 "$log" >&2; go_on_without "${@:3}"; fi
 }
 install_linters() {
-  has_set tests lint servers && mkdir -p "$linters" || return 0
+  has_set site tests lint servers && mkdir -p "$linters" || return 0
   {
     flock 9
     ! has_set tests lint || install_pinned with_pip "$linters/python" "${python_linters[@]}"
     ! has_set tests lint || install_pinned with_conda "$linters/conda" "${conda_linters[@]}"
     ! has_set tests || install_pinned with_pip "$linters/iceberg" "${python_readers[@]}"
     ! has_set lint || install_pinned with_npm "$linters/node" "${node_linters[@]}"
+    ! has_set site lint || install_pinned with_conda "$cache/site" "${conda_site[@]}"
     ! has_set servers || install_pinned with_conda "$cache/servers" "${conda_servers[@]}"
   } 9>"$linters/lock"
 }

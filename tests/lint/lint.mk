@@ -1,6 +1,6 @@
 # The linters and type checkers, the structure of the code, and docs that agree with the code. Some read the release build.
 LINT_RUN := $(addprefix tests/lint/,circles.py docs.sh generated.py invariants.sh links.py manual.py messages.py problems.py readmes.sh \
-              removal.sh tidy.sh new_files.py test_new_files.py) tests/support/mutants/table.py
+              removal.sh site.sh tidy.sh new_files.py test_new_files.py) tests/support/mutants/table.py
 lint: ## run the linters and the type checkers
 	@deploy/deps.sh lint && $(BUILD) MODE=release all
 	@tests/run.py --name $@ -t 3000 -o build/lint-output $(LINT_RUN) $(call after,MODE=release check-purity check-headers)
