@@ -58,7 +58,7 @@ COMPAT_RUN += $(call in,link,from_kafka moved_groups oldest_kafka) \
               $(call in,migrate,dynamic_quorum from_zookeeper kafka_4_4 streams_group with_kafka) \
               $(call in,security,clients keycloak) \
               $(call system,cli/on_kafka faults/real_clients registry/confluent verify/kafka)
-COMPAT_RUN += $(patsubst %,'KAFKA_RELEASE=% tests/system/link/from_kafka.py',2.8.2 3.9.2) \
+COMPAT_RUN += 'KAFKA_RELEASE=2.8.2 tests/system/link/from_kafka.py' \
               'KAFKA_RELEASE=3.9.2 tests/system/migrate/with_kafka.sh' \
               $(patsubst %,'% --kafka',$(call system,cli/tool_inputs migrate/link_ending security/rights security/jks security/kerberos))
 
