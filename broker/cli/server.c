@@ -14,7 +14,7 @@ static const char EPILOGUE[] =
     "keeps its data, and prints where that is. "
     "Another port, another place:\n"
     "  skiff server --override port=9192 --override log.dirs=/var/lib/skiff\n\n"
-    "`skiff internal config-table` lists all settings with their defaults; docs/reference/settings.md has the same table.\n"
+    "`skiff internal config-table` lists all settings with their defaults; docs/reference/settings.md describes them.\n"
     "SIGTERM, SIGINT and SIGHUP start a graceful shutdown; a second signal exits at once.\n";
 
 /* Prints `argument` only up to a "=", because a password may follow. */
