@@ -67,7 +67,7 @@ cd "$work" || exit 1
 
 runner=(chroot "$work/empty" /skiff)
 serve_in empty
-sent_datagrams() { "${in_network[@]}" awk '$1 == "Udp:" && $5 ~ /^[0-9]/ { print $5 }' /proc/net/snmp; }
+sent_datagrams() { "${in_network[@]}" cat /proc/net/snmp | awk '$1 == "Udp:" && $5 ~ /^[0-9]/ { print $5 }'; }
 before=$(sent_datagrams)
 check "a command finds localhost" tool $plain topics --list
 same "and asks no name server for it" "${before:-no count}" "$(sent_datagrams)"
