@@ -77,6 +77,8 @@ static int64_t match_of(const struct world *w, struct raft_member member)
 
 static void lead(struct world *w, uint32_t voters)
 {
+    w->now_us += 1; /* the wait for all voters begins with the second turn */
+    step(w, (struct raft_event){.type = RAFT_REPLICATE});
     w->now_us += 1000000;
     step(w, (struct raft_event){.type = RAFT_TICK});
     struct raft_message answer = {.type = RAFT_VOTE_ANSWER, .from = member_of(2, 2), .term = status_of(w).term};
