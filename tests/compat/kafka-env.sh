@@ -27,8 +27,8 @@ kafka_resolve() {
 }
 kafka_fetch() {
   [[ -e $kafka_dir/resolved ]] && return
-  if ! MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B -f "$kafka_root/tests/compat/pom.xml" validate dependency:copy-dependencies -Dkafka.version="$kafka_version" \
-    -DoutputDirectory="$kafka_dir/libs" >"$kafka_dir/maven.log" 2>&1; then
+  if ! MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}" mvn -q -B -f "$kafka_root/tests/compat/pom.xml" validate \
+    dependency:copy-dependencies -Dkafka.version="$kafka_version" -DoutputDirectory="$kafka_dir/libs" >"$kafka_dir/maven.log" 2>&1; then
     echo "mvn could not fetch Apache Kafka $kafka_version: see $kafka_dir/maven.log" >&2
     return 1
   fi

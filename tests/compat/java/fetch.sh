@@ -7,7 +7,8 @@ fetch() {
 fetch_locked() {
   if ! cmp -s "$1/pom.xml" "$2/resolved"; then
     rm -rf "$2/libs"
-    if ! MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B --global-settings "$(dirname "${BASH_SOURCE[0]}")/central-only.xml" -f "$1/pom.xml" validate \
+    if ! MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}" \
+      mvn -q -B --global-settings "$(dirname "${BASH_SOURCE[0]}")/central-only.xml" -f "$1/pom.xml" validate \
       dependency:copy-dependencies -DoutputDirectory="$2/libs" >"$2/maven.log" 2>&1; then
       echo "Maven is not 3.10 on Java 25, or could not fetch what $1/pom.xml asks for (see $2/maven.log)"
       exit 77

@@ -25,8 +25,8 @@ must "the manual's three commands give a record" shows '^hello$' \
 same "the image is set up like that of make" "$(config_of of-make && modes_of of-make)" "$(config_of skiff && modes_of skiff)"
 check_size_of skiff
 
-# install/arm64.sh has the optimized cross build, which takes three times as long.
-docker build -t unoptimized - <<<$'FROM debian:12-slim\nENV CFLAGS="-O0 -U_FORTIFY_SOURCE"' &>/dev/null
+# install/arm64.sh has the optimized cross build, which takes longer.
+must "a base image that turns optimization off" docker build -t unoptimized - <<<$'FROM debian:12-slim\nENV CFLAGS="-O0 -U_FORTIFY_SOURCE"'
 must "docker build for $other" docker build --platform "linux/$other" --build-arg BASE=unoptimized -t other "$root"
 same "gives an image for $other" "$other" "$(docker inspect -f '{{.Architecture}}' other)"
 mkdir other && docker export "$(docker create other)" | tar -C other -x

@@ -3,7 +3,7 @@
 state.
   costs.py [--all] [--turns] [API...] [Batches] [Routes | /PATH...]
 --all tries every version whose lists differ, both listeners, and more sizes. --turns is a benchmark: it fails for a turn of more than
-100 ms. Without it, only a turn that would cost the node its session fails.
+100 ms. Without it, only a turn of more than three seconds fails.
 "Batches" stands for compressed batches and checked topics. The node runs in a control group where one can be made.
 
 The APIs are those that the node announces, so a new one is in the test by itself.
