@@ -182,7 +182,10 @@ bool link_run_change(struct link_run *run, struct link_cluster *cluster, const S
     enum kafka_error error = link_cluster_change(cluster, change);
     if (error == KAFKA_NETWORK_EXCEPTION || error == KAFKA_REQUEST_TIMED_OUT)
         return link_run_fail(run, "the outcome is unknown, so run the command again");
-    return !error || link_run_fail(run, cluster->via ? "the other cluster refuses" : "refused");
+    if (error) return link_run_fail(run, cluster->via ? "the other cluster refuses" : "refused");
+    /* A change of many partitions keeps the brokers busy. A command that gave up on them now would leave its work half done. */
+    client_set_timeout(run->client, max_i64(client_timeout_ms(run->client), run->timeout_s * 1000));
+    return true;
 }
 
 bool link_run_change_as_seen(struct link_run *run, Skiff__LinkChange *change)
