@@ -212,6 +212,8 @@ def share_settings():
 
 
 def lagging():
+    # On a busy machine, the unread records of these groups would soon have waited long enough to be a finding, too.
+    cluster.run("group", "delete", "ledger", "busy", "stopped", "workers", "--yes")
     cluster.commit("billing", "old", 10)
     has_lag("billing", (90, 10, "behind"), 90)
     cluster.ask("DeleteRecords", 1, wire_cases.cut("old", (0, 90)))
