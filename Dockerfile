@@ -33,5 +33,5 @@ USER 1000
 WORKDIR /home/appuser
 ENV PATH=/usr/bin:/bin SKIFF_CONTAINER=1
 EXPOSE 9092
-VOLUME /var/lib/kafka/data
+VOLUME /var/lib/kafka/data /var/lib/skiff-spare
 CMD ["/opt/skiff/run"]

@@ -191,7 +191,7 @@ $(call folder, broker/cli/faults,                     system cold,  broker/cli/c
 $(call folder, broker/cli/link,                       system cold,  broker/cli/command)
 $(call folder, broker/cli/console,                    system cold,  broker/http broker/cli/faults broker/cli/tables)
 $(call folder, broker/cli/fixture,                    system cold,  broker/cli/console)
-$(call folder, broker/cli/backup,                     system cold,  broker/storage/tier broker/cli/command)
+$(call folder, broker/cli/backup,                     system cold,  broker/storage/tier broker/cli/command broker/registry/core)
 $(call folder, broker/cli/offline,                    system cold,  broker/process broker/cli/command broker/cli/reader)
 $(call folder, broker/cli/migrate,                    system cold,  broker/cli/offline)
 $(call folder, broker/cli/records,                    system small, broker/cli/offline broker/cli/schemas)

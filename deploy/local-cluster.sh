@@ -18,8 +18,7 @@
 # data/ in DIR/I; --port 0 looks for free ports. `start` and `restart` return at once; --wait returns when clients can produce (--timeout SECONDS, 60).
 # With --registry PORT, node I serves the schema registry on PORT+I; 0 puts it 200 above the node's port for clients.
 # With --http PORT, node I serves the dashboard and the metrics on PORT+I.
-# Where DIR has a cluster already, `start` starts it as it was, and its options replace only what they name. A new one of three or more nodes
-# keeps three copies of each record (default.replication.factor=3, min.insync.replicas=2), unless --set says otherwise.
+# Where DIR has a cluster already, `start` starts it as it was, and its options replace only what they name.
 # The nodes share the cores of one machine, so each has one shard, unless --set num.shards=N says otherwise.
 # DIR is $SKIFF_CLUSTER_DIR or build/local-cluster. --server PROGRAM (or $SKIFF_SERVER) runs another program than
 # build/release/skiff, as `PROGRAM server --config FILE`; the cluster remembers it, its port and its number of nodes.
@@ -264,15 +263,6 @@ has_setting() { # KEY: --set names it
   for setting in ${settings[@]+"${settings[@]}"}; do [[ $setting != "$1="* ]] || return 0; done
   return 1
 }
-keep_copies() {
-  ((nodes >= 3)) || return 0
-  if ! has_setting default.replication.factor; then
-    settings+=(default.replication.factor=3)
-  elif [[ " ${settings[*]} " == *" default.replication.factor="[12]" "* ]]; then
-    return 0
-  fi
-  has_setting min.insync.replicas || settings+=(min.insync.replicas=2)
-}
 
 # The settings of a node that no line of write_config() gives.
 settings_of() { # NODE
@@ -342,7 +332,6 @@ command_start() {
   local i stopped=()
   if [[ ! -r $dir/cluster ]]; then
     refuse_shared_http_port "$nodes"
-    keep_copies
     command_configure
   else
     ((${#given[@]} == 0)) || refuse_running

@@ -49,7 +49,7 @@ ON_PACKAGES = $(call after,MODE=release deb dist image released-build $(DEPLOY_N
 LONG_deploy = $(ON_PACKAGES) $(DEPLOY_RUN)
 LONG_containers = $(ON_PACKAGES) TEST_SLOTS=4 $(CONTAINERS_RUN) $(ON_PACKAGES) TEST_SLOTS=8 $(KUBERNETES_RUN)
 LONG_costs = $(ON_PACKAGES) SKIFF_SERVER=$(PACKAGED) tests/bench/instructions.py
-LONG_upgrade = $(ON_PACKAGES) $(UPGRADE_RUN)
+LONG_upgrade = $(ON_PACKAGES) $(UPGRADE_RUN) TEST_SLOTS=4 $(BUSY_UPGRADE_RUN)
 
 LONG_static = $(call after,MODE=release static packages) TEST_SLOTS=2 $(STATIC_RUN)
 

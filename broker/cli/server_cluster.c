@@ -7,6 +7,7 @@
 #include "common/checked.h"
 #include "common/str.h"
 #include "common/version.h"
+#include "controller/metadata/safe_defaults.h"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -138,16 +139,25 @@ static bool plan_addresses(const struct supervisor *supervisor, const struct clu
                         registry, plan->node_count);
 }
 
+/* The test packages stand in for Kafka, so they act as it does. Only their replication is Skiff's, so that a test can stop a node. */
+static const char *list_fixture_defaults(struct arena *arena)
+{
+    const char *lines = "";
+    for (const struct safe_default *each = SAFE_DEFAULTS; each < SAFE_DEFAULTS + SAFE_DEFAULT_COUNT; each++)
+        if (each->key != CONFIG_DEFAULT_REPLICATION_FACTOR && each->key != CONFIG_MIN_INSYNC_REPLICAS)
+            lines = ARENA_TEXT(arena, "%s%s=%s\n", lines, config_table[each->key].name, each->kafka_text);
+    return lines;
+}
+
 static bool plan_cluster(struct supervisor *supervisor, bool reads_commands, struct local_plan *plan)
 {
-    int replicas = (int)min_i64(plan->node_count, 3), in_sync = replicas == 3 ? 2 : 1;
     if (!plan_node_arguments(supervisor, plan)) return false;
     const char *console = OPEN_CONSOLE_SETTINGS;
     if (plan->has_client_listener || supervisor->has_authorizer) console = reads_commands ? FIXTURE_CONSOLE_SETTINGS : "";
+    const char *defaults = reads_commands ? list_fixture_defaults(&supervisor->arena) : "";
     const char **settings = (const char **)arena_calloc(&supervisor->arena, (size_t)plan->node_count, sizeof *settings);
     for (int32_t i = 0; i < plan->node_count; i++)
-        settings[i] = ARENA_TEXT(&supervisor->arena, TEMPORARY_SETTINGS "%sdefault.replication.factor=%d\nmin.insync.replicas=%d\n",
-                                 console, replicas, in_sync);
+        settings[i] = ARENA_TEXT(&supervisor->arena, TEMPORARY_SETTINGS "%s%s", console, defaults);
     plan->settings = settings;
     return true;
 }

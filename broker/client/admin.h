@@ -83,6 +83,8 @@ struct slice admin_setting_value(const struct describe_configs_response_results 
 /* *value is null after an error, and if there is no such setting. */
 enum kafka_error admin_read_setting(struct client *client, int32_t node, enum config_resource type, struct slice name, const char *key,
                                     struct slice *value);
+/* Whether the topic is known to keep a record for retention.ms after its arrival, whatever its timestamp is. */
+bool admin_retains_by_arrival(struct client *client, struct slice topic);
 enum kafka_error admin_alter_configs(struct client *client, int32_t node, struct incremental_alter_configs_request_resources *resources,
                                      int32_t count, bool only_validates, struct incremental_alter_configs_response **out);
 /* Changes the value for all brokers. */
@@ -124,6 +126,7 @@ enum kafka_error admin_expire_token(struct client *client, int32_t node, struct 
 #define OFFSETS_LATEST   (-1)
 #define OFFSETS_EARLIEST (-2)
 /* How a log is read. The last one also gets what is above the high watermark, and from Skiff empty batches. */
+/* For the last one, a search by time also finds the records that Skiff keeps for their late arrival. */
 enum admin_reader { ADMIN_READ_UNCOMMITTED, ADMIN_READ_COMMITTED, ADMIN_READ_AS_REPLICA };
 /* The errors of partitions are only in the response. */
 enum kafka_error admin_list_offsets(struct client *client, int32_t node, struct list_offsets_request_topics *topics, int32_t count,
@@ -233,9 +236,12 @@ enum kafka_error admin_send_fault(struct client *client, int32_t node, const Ski
                                   const Skiff__FaultResponse **out);
 
 /* About deleted topics that are kept (proto/deleted_action.h). These two return the response in place of an error.
+ * `new_name` is NULL, except for an undelete under another name.
  * The answer, also a refusal. NULL: there is none, and client_reason() says why. */
-const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id);
+const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id,
+                                                         const char *new_name);
 /* The same, but a refusal is NULL, too. */
-const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id);
+const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id,
+                                                        const char *new_name);
 
 #endif

@@ -44,6 +44,13 @@ enum kafka_error admin_read_setting(struct client *client, int32_t node, enum co
     return error;
 }
 
+bool admin_retains_by_arrival(struct client *client, struct slice topic)
+{
+    struct slice value;
+    (void)admin_read_setting(client, CLIENT_ANY_NODE, CONFIG_RESOURCE_TOPIC, topic, "retention.by.arrival", &value);
+    return slice_equal_str(value, "true");
+}
+
 enum kafka_error admin_alter_configs(struct client *client, int32_t node, struct incremental_alter_configs_request_resources *resources,
                                      int32_t count, bool only_validates, struct incremental_alter_configs_response **out)
 {

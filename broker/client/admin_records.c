@@ -11,7 +11,8 @@ enum kafka_error admin_list_offsets(struct client *client, int32_t node, struct 
     struct list_offsets_request request = {.replica_id = reader == ADMIN_READ_AS_REPLICA ? REPLICA_DEBUGGING : REPLICA_CONSUMER,
                                            .isolation_level = (int8_t)(reader == ADMIN_READ_COMMITTED),
                                            .topics = topics,
-                                           .topics_count = count};
+                                           .topics_count = count,
+                                           .skiff_counts_arrival = reader == ADMIN_READ_AS_REPLICA};
     bool is_special = false;
     CODEC_EACH (topic, &request, topics)
         CODEC_EACH (partition, topic, partitions) is_special |= partition->timestamp < OFFSETS_EARLIEST;

@@ -97,16 +97,19 @@ enum kafka_error admin_send_fault(struct client *client, int32_t node, const Ski
     return client_judge(client, (int16_t)(*out)->error, slice_str((*out)->error_message));
 }
 
-const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id)
+const struct delete_topics_response *deleted_topics_send(struct client *client, enum deleted_action action, struct uuid id,
+                                                         const char *new_name)
 {
-    struct delete_topics_request request = {.timeout_ms = DELETED_TIMEOUT_MS, .skiff_action = (int8_t)action, .skiff_topic_id = id};
+    struct delete_topics_request request = {
+        .timeout_ms = DELETED_TIMEOUT_MS, .skiff_action = (int8_t)action, .skiff_topic_id = id, .skiff_new_name = slice_str(new_name)};
     bool is_change = action != DELETED_LIST && action != DELETED_PREVIEW;
     return (is_change ? client_change : client_ask)(client, CLIENT_ANY_NODE, REQUEST_DELETED_TOPICS, &request);
 }
 
-const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id)
+const struct delete_topics_response *deleted_topics_ask(struct client *client, enum deleted_action action, struct uuid id,
+                                                        const char *new_name)
 {
-    const struct delete_topics_response *response = deleted_topics_send(client, action, id);
+    const struct delete_topics_response *response = deleted_topics_send(client, action, id, new_name);
     if (!response || (response->skiff_action && !response->skiff_error_code)) return response;
     (void)client_judge(client, (int16_t)(response->skiff_action ? response->skiff_error_code : KAFKA_UNSUPPORTED_VERSION),
                        response->skiff_error_message);

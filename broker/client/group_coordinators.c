@@ -197,6 +197,7 @@ enum kafka_error admin_fetch_offsets(struct client *client, int32_t node, struct
     codec_set_defaults(KMSG_OFFSET_FETCH_REQUEST, &request);
     request.groups = &asked;
     request.groups_count = 1;
+    request.skiff_wants_origin = true;
     const struct offset_fetch_response *response = client_ask_group(client, node, group, REQUEST_FETCH_OFFSETS, &request);
     *out = response && response->groups_count == 1 ? response->groups : NULL;
     if (!response && client_error(client) == KAFKA_UNSUPPORTED_VERSION) return fetch_offsets_in_old_form(client, node, group, out);
@@ -249,6 +250,7 @@ enum kafka_error group_fetch_offsets(struct client *client, struct slice group, 
             struct group_row *row = group_rows_add(rows, of->name, of->partitions[p].partition_index);
             row->committed = of->partitions[p].committed_offset;
             row->committed_epoch = of->partitions[p].committed_leader_epoch;
+            row->is_overdue = of->partitions[p].skiff_is_overdue;
         }
     }
     return KAFKA_NONE;

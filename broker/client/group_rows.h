@@ -29,6 +29,7 @@ struct group_row {
     int64_t share_lag;                                    /* records that a share group has yet to finish; ROW_UNKNOWN */
     const struct describe_groups_response_members *owner; /* NULL: no member has the partition */
     enum kafka_error error;                               /* of the last request about this partition */
+    bool is_overdue;                                      /* the offset has not been used for offsets.retention.minutes */
     bool reads_uncommitted;                               /* the group is known to get aborted records, too */
     bool is_at_open_transaction;                          /* only records behind the last stable offset are left */
 };

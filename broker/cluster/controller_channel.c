@@ -396,6 +396,7 @@ static void send_controller_heartbeat(struct controller_channel *cc, int64_t now
     request.applied_index = cc->image->index;
     request.is_cordoned = cordon_has_all(cordon_list(cc->image, cc->options.node_id, cc->options.cordoned_dirs), cc->options.log_dirs);
     request.ignores_case = cc->ignores_case;
+    request.file_settings = cc->options.file_settings;
     request.want_fence = cc->phase != PHASE_STARTED;
     request.want_shutdown = cc->is_leaving;
     request.offline = controller_partition_lists(&arena, cc->offline, cc->offline_count, &request.n_offline);

@@ -15,6 +15,7 @@
 #include "broker/storage/disks/disks.h"
 #include "common/env.h"
 #include "controller/metadata/access.h"
+#include "controller/metadata/cluster_settings.h"
 #include "controller/metadata/image.h"
 #include "proto/net/channel.h"
 #include "proto/partition_ids.h"
@@ -48,6 +49,7 @@ struct controller_channel_options {
     size_t listener_count;
     struct slice log_dirs, cordoned_dirs; /* as the file has them; borrowed */
     const char *rack;                     /* "" : none; copied */
+    char file_settings[CLUSTER_REPORT_MAX]; /* cluster_settings_report() */
     int64_t heartbeat_interval_ms;        /* broker.heartbeat.interval.ms */
     int64_t request_timeout_ms;           /* controller.socket.timeout.ms */
     /* The broker was unfenced (true) or fenced: clients may be told that the node is ready. Optional. */

@@ -13,6 +13,8 @@ int32_t group_settings_number(const struct image *image, const struct config *co
 const char *group_settings_text(const struct image *image, struct slice group_id, enum group_config_key key);
 /* Whether that is the word, in any case. */
 bool group_settings_is(const struct image *image, struct slice group_id, enum group_config_key key, const char *word);
+/* share.isolation.level, whose default a setting of the node gives. */
+bool group_settings_reads_committed(const struct image *image, const struct config *config, struct slice group_id);
 
 #define RESET_TO_LATEST   (-1)
 #define RESET_TO_EARLIEST (-2)

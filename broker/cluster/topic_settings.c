@@ -3,8 +3,12 @@
 #include "broker/cluster/dynamic_config.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/config/config_rules.h"
 #include "common/config/topic_config.h"
+#include "common/mutant.h"
 #include "common/str.h"
+#include "controller/metadata/cluster_settings.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/topic_rules.h"
 
 #include <stdlib.h>
@@ -38,13 +42,17 @@ const struct topic_settings topic_settings_default = {
     .zstd_level = 3,
 };
 
-/* The topic's own value, otherwise the one that is set for the broker or for all brokers. Stored values that are not allowed are ignored:
- * older releases accepted some that are refused today, and a newer node may allow more. */
+/* The topic's own value, otherwise the one that is set for the broker or for all brokers, otherwise the cluster's. NULL: the node's file
+ * decides. Stored values that are not allowed are ignored: older releases accepted some that are refused today, and a newer node may allow
+ * more. */
 static const char *topic_text_of(const struct image *image, int32_t broker_id, const struct image_topic *topic, enum topic_config key,
                                  enum config_key broker_key)
 {
     const char *own = image_configs_get(&topic->configs, topic_config_table[key].name);
-    return setting_allows(&topic_config_table[key], own) ? own : dynamic_config_value(image, broker_id, broker_key);
+    const char *text = setting_allows(&topic_config_table[key], own) ? own : dynamic_config_value(image, broker_id, broker_key);
+    if (text || !cluster_decides_setting(image, broker_key) || MUTANT("own_file_decides_retention")) return text;
+    text = cluster_setting_text(image, NULL, broker_key);
+    return text ? text : topic_config_table[key].default_text;
 }
 
 static int64_t number_of(const char *text, int64_t otherwise)
@@ -142,7 +150,7 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
     if (internal_bytes > 0) out->log.segment_bytes = max_i64(internal_bytes, SEGMENT_BYTES_LEAST);
     if (out->set_delete_delay_ms >= 0) out->log.delete_delay_ms = out->set_delete_delay_ms;
     /* A single broker cannot have its own value: the controllers, which elect leaders, must see the same one. */
-    out->min_insync = number_of(image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas"), out->min_insync);
+    out->min_insync = image_min_isr_configured(image, topic);
     out->log.producer_id_expiration_ms =
         number_of(dynamic_config_value(image, broker_id, CONFIG_PRODUCER_ID_EXPIRATION_MS), out->log.producer_id_expiration_ms);
     const char *ratio =
@@ -157,6 +165,14 @@ void topic_settings_resolve(const struct topic_settings *node, const struct imag
         out->log.is_compacted = str_list_has(slice_str(policy), slice_str("compact"));
         out->is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
     }
+    out->heeds_delay_headers = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_HEADERS_ENABLE);
+    /* A default retention begins when a record is due. */
+    if (out->retention_ms >= 0 && !image_configs_get(&topic->configs, topic_config_table[TOPIC_CONFIG_RETENTION_MS].name))
+        out->retention_ms = saturating_add_i64(out->retention_ms, topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_MS));
+    const char *by_arrival = topic_text_of(image, broker_id, topic, TOPIC_CONFIG_RETENTION_BY_ARRIVAL, CONFIG_LOG_RETENTION_BY_ARRIVAL);
+    if (!by_arrival) by_arrival = setting_text_in_force(image, node->file, CONFIG_LOG_RETENTION_BY_ARRIVAL);
+    out->log.arrival_step_ms = topic_flag_is_on(slice_str(by_arrival)) ? plog_arrival_step_ms(out->retention_ms) : 0;
+    if (topic_is_protected(image, node->file, slice_str(topic->name))) out->retention_ms = out->retention_bytes = -1;
     if (topic_is_of_coordinators(slice_str(topic->name))) out->cleaning.active_bytes_max = node->offsets_active_bytes;
     out->is_tiered = topic_own_number(topic, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE) && !topic_is_of_coordinators(slice_str(topic->name));
     out->is_of_groups = topic_is_of_coordinators(slice_str(topic->name)) && !slice_equal_str(slice_str(topic->name), "__transaction_state");

@@ -11,6 +11,7 @@
 enum disk_priority { DISK_PRIORITY_NORMAL, DISK_PRIORITY_LOW, DISK_PRIORITY_EXPENDABLE };
 
 struct topic_settings {
+    const struct config *file; /* of the node, for the settings whose defaults depend on the cluster; may be NULL */
     struct plog_config log;
     struct plog_clean_policy cleaning;
     int64_t retention_ms;                              /* -1: no limit */
@@ -24,6 +25,7 @@ struct topic_settings {
     int64_t offsets_active_bytes; /* cleaning.active_bytes_max of the coordinators' topics: a load reads all that is not compacted */
     int64_t timestamp_before_max_ms, timestamp_after_max_ms;
     bool is_deleted_by_age; /* cleanup.policy has delete */
+    bool heeds_delay_headers; /* share.delay.headers.enable */
     bool is_tiered;         /* remote.storage.enable */
     bool is_copy_disabled;  /* remote.log.copy.disable */
     bool is_recompressed;   /* compression.type is not "producer" */

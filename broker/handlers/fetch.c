@@ -67,6 +67,7 @@ static void fill_fetch_partition(struct fetch_call *f, const struct fetch_result
                                              .last_stable_offset = from->last_stable_offset,
                                              .log_start_offset = from->log_start_offset,
                                              .skiff_missing_from = from->missing_from,
+                                             .skiff_arrived_ms = from->arrived_ms,
                                              .diverging_epoch = {.epoch = -1, .end_offset = -1},
                                              .current_leader = {.leader_id = -1, .leader_epoch = -1},
                                              .snapshot_id = {.end_offset = -1, .epoch = -1},

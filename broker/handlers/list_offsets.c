@@ -102,6 +102,7 @@ static void start_one(struct list_offsets_call *l, const struct list_offsets_req
                                                  .is_replica = request->replica_id >= 0 || request->replica_id == DEBUGGING_CONSUMER,
                                                  .may_read_followers = request->replica_id == DEBUGGING_CONSUMER,
                                                  .needs_sure_leader = request->needs_sure_leader,
+                                                 .counts_arrival = request->skiff_counts_arrival && from->timestamp > 0,
                                                  .done = on_listed};
     if (call->api_version == 0) {
         item->request.done = on_listed_old_style;

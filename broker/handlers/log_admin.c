@@ -2,6 +2,7 @@
 #include "broker/handlers/topic_view.h"
 #include "broker/storage/log/producer_state.h"
 #include "common/map.h"
+#include "controller/metadata/topic_rules.h"
 
 /* ---- DeleteRecords --------------------------------------------------------------------------------------------------- */
 
@@ -29,10 +30,11 @@ static void on_deleted(struct replica_delete_records *request, int64_t)
     finish_one_log_admin(item->owner);
 }
 
-static enum kafka_error check_topic(struct slice name, const struct image_topic *topic, int32_t partition)
+static enum kafka_error check_topic(const struct call *call, struct slice name, const struct image_topic *topic, int32_t partition)
 {
     if (!topic || partition < 0 || partition >= topic->partition_count) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    return is_internal_topic(name) ? KAFKA_INVALID_TOPIC_EXCEPTION : KAFKA_NONE;
+    if (is_internal_topic(name)) return KAFKA_INVALID_TOPIC_EXCEPTION;
+    return topic_is_protected(call_image(call), call->dispatch->config, name) ? KAFKA_POLICY_VIOLATION : KAFKA_NONE;
 }
 
 static void delete_one_log_admin(struct delete_records_call *d, const struct delete_records_request *request,
@@ -42,7 +44,7 @@ static void delete_one_log_admin(struct delete_records_call *d, const struct del
     struct call *call = d->call;
     const struct delete_records_request_partitions *from = &topic->partitions[at];
     const struct image_topic *known = image_topic_by_name(call_image(call), topic->name);
-    enum kafka_error error = is_allowed ? check_topic(topic->name, known, from->partition_index) : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    enum kafka_error error = is_allowed ? check_topic(call, topic->name, known, from->partition_index) : KAFKA_TOPIC_AUTHORIZATION_FAILED;
     *answer =
         (struct delete_records_response_partitions){.partition_index = from->partition_index, .low_watermark = -1, .error_code = error};
     if (error != KAFKA_NONE) return;

@@ -1,5 +1,6 @@
 /* NodeFacts, ListConnections and ReadHistory: what a broker reports about itself to Skiff's tools. Each shard adds its part to what
  * ApiVersions says, and shard_routes.c merges the parts. */
+#include "broker/coordinators/share/queues.h"
 #include "broker/coordinators/transactions/hanging_watch.h"
 #include "broker/handlers/api_versions.h"
 #include "broker/history/history.h"
@@ -53,6 +54,7 @@ static void add_replica_facts(struct call *call, struct api_versions_response *r
     response->skiff_store_traits = activity.store_traits;
     response->skiff_store_generation = call->dispatch->image->store_owner.generation;
     response->skiff_stuck_transactions = (int32_t)hanging_watch_count(call->dispatch->hanging);
+    response->skiff_waiting_dead_letters = queues_count_waiting_letters(call->dispatch->queues);
     if (call->dispatch->table_partitions_behind) response->skiff_table_partitions_behind = *call->dispatch->table_partitions_behind;
 }
 

@@ -295,6 +295,7 @@ static void merge_node_reports(struct call *call, void *ours, const void *theirs
     into->skiff_unconfirmed_tails += from->skiff_unconfirmed_tails;
     into->skiff_stuck_transactions += from->skiff_stuck_transactions;
     into->skiff_table_partitions_behind += from->skiff_table_partitions_behind;
+    into->skiff_waiting_dead_letters += from->skiff_waiting_dead_letters;
     into->skiff_flush_us = max_i64(into->skiff_flush_us, from->skiff_flush_us);
     for (int32_t i = 0; i < min_i32(into->skiff_limits_count, from->skiff_limits_count); i++)
         into->skiff_limits[i].percent_used = max_i32(into->skiff_limits[i].percent_used, from->skiff_limits[i].percent_used);

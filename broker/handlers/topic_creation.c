@@ -209,6 +209,13 @@ static void begin_topic_creation(struct dispatch *dispatch, struct slice name, b
     else {
         describe_topic(dispatch->config, &topic);
         if (is_for_letters) add_creation_config(&topic, topic_config_table[TOPIC_CONFIG_ERRORS_DEADLETTERQUEUE_GROUP_ENABLE].name, "true");
+        /* These letters are the only trace of their records, so they stay until somebody has dealt with them. */
+        if (is_for_letters && slice_equal_str(name, DEAD_LETTER_TOPIC)) {
+            add_creation_config(&topic, "cleanup.policy", "delete");
+            add_creation_config(&topic, "retention.ms", "-1");
+            add_creation_config(&topic, "retention.bytes", "-1");
+            topic.num_partitions = 1;
+        }
     }
     send_topic_creation(dispatch, &topic, NULL);
 }

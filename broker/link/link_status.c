@@ -176,7 +176,8 @@ static void measure_link(const struct link *link, struct metrics *metrics, struc
     const Skiff__LinkSyncStatus *jobs = describe_link_jobs(link, PB_NEW(arena, link_query), arena);
     if (!jobs) return;
     metrics_put_labelled(metrics, METRIC_LINK_OFFSETS_AGE, &name, (double)offsets_job_age_us(link->offsets_job) / 1e6);
-    metrics_put_labelled(metrics, METRIC_LINK_PROBLEMS, &name, link_has_ended(link->options) ? 0 : (double)jobs->n_problems);
+    metrics_put_labelled(metrics, METRIC_LINK_PROBLEMS, &name,
+                         link_has_ended(link->options) ? 0 : (double)(jobs->n_problems + jobs->n_lacks));
     metrics_put_labelled(metrics, METRIC_LINK_SOURCE_GROWTH, &name, (double)jobs->source_growth);
 }
 

@@ -2,6 +2,7 @@
  * (proto/offset_origin.h). Offsets that have not changed at the source, or that this job has not seen before, are compared with those here
  * first. */
 #include "broker/link/offsets_internal.h"
+#include "controller/metadata/safe_defaults.h"
 #include "proto/offset_origin.h"
 
 #define COMPARE_EVERY_US       60000000 /* offsets here can expire, or be deleted */
@@ -268,7 +269,7 @@ static void plan_group_commit(struct link_job *job, struct group_commit *commit,
 /* Members keep the offsets of an idle group alive at the source. Here they age, and could expire just after a promotion. */
 static bool needs_offset_renewal(const struct link_job *job, const struct link_group *group)
 {
-    int64_t retention_us = config_number(job->link->links->options.config, CONFIG_OFFSETS_RETENTION_MINUTES) * 60000000;
+    int64_t retention_us = offsets_retention_in_force(job->link->links->options.image, job->link->links->options.config).ms * 1000;
     return !group->is_share && (!group->renewed_us || link_now_us(job->link) - group->renewed_us > retention_us / RENEWALS_PER_RETENTION);
 }
 

@@ -45,7 +45,9 @@ struct offsets_job {
     enum source_rights transaction_rights;
     int64_t rights_asked_us;
     enum old_offsets old_offsets;
-    bool is_too_large; /* for a moment */
+    bool is_too_large;            /* for a moment */
+    Skiff__LinkSyncStatus *lacks; /* the last count of offsets_lacks.c; may be NULL */
+    int64_t lacks_due_us;
     /* Of the last commit. */
     bool has_copied, is_copy_exact;
     Skiff__LinkAhead *passed; /* the topics that it did not wait for; may be NULL */
@@ -59,8 +61,9 @@ struct offsets_job {
     struct map progress;   /* name -> struct topic_progress */
     int64_t polled_us;
     struct snapshot_choice choice;
-    Skiff__LinkAhead *ahead;       /* the topics that do not fit choice.offsets */
-    const struct snapshot *stored; /* log starts may follow this one; may be NULL */
+    Skiff__LinkAhead *ahead;         /* the topics that do not fit choice.offsets */
+    Skiff__LinkSyncStatus *counting; /* NULL: this round does not count what the copies lack */
+    const struct snapshot *stored;   /* log starts may follow this one; may be NULL */
 };
 
 static inline struct offsets_job *offsets_of(struct link_job *job) { return CONTAINER_OF(job, struct offsets_job, job); }
@@ -94,6 +97,11 @@ void offsets_recall_share_groups(struct link_job *job);
 void offsets_commit_chosen(struct link_job *job);
 /* Gives each group of the newest snapshot the log start where it has no offset yet. */
 void offsets_commit_starts(struct link_job *job);
+
+/* ---- steps of offsets_lacks.c ---- */
+
+void offsets_count_lacks(struct link_job *job);
+void offsets_keep_lacks(struct link_job *job);
 
 /* ---- steps of offsets_notes.c: what the controller stores, before and after the commit ---- */
 

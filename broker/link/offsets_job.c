@@ -89,6 +89,7 @@ static void take_copy_progress(struct link_job *job, const struct image_topic *o
                                     .end = row->log_end,
                                     .high_watermark = row->high_watermark,
                                     .stable_end = row->stable_end,
+                                    .bytes = row->whole_bytes,
                                     .confirmed_us = row->confirmed_ms < 0 ? -1 : offsets->polled_us - row->confirmed_ms * 1000};
 }
 
@@ -268,25 +269,13 @@ static void end_offsets_round(struct link_job *job)
 
 struct offsets_job *offsets_job_create(struct link *link)
 {
-    static link_step_fn *const steps[] = {await_linked_topics,
-                                          link_job_await_metadata,
-                                          begin_offsets_round,
-                                          offsets_read_groups,
-                                          offsets_list_transactions,
-                                          offsets_list_ends,
-                                          offsets_read_groups_again,
-                                          offsets_read_assignments,
-                                          link_job_await_metadata,
-                                          offsets_end_snapshot,
-                                          await_source_ends,
-                                          offsets_note_choice,
-                                          offsets_commit_chosen,
-                                          offsets_commit_starts,
-                                          offsets_note_commit,
-                                          follow_log_starts,
-                                          drop_replaced_copies,
-                                          end_offsets_round,
-                                          NULL};
+    static link_step_fn *const steps[] = {await_linked_topics,       link_job_await_metadata,   begin_offsets_round,
+                                          offsets_read_groups,       offsets_list_transactions, offsets_list_ends,
+                                          offsets_read_groups_again, offsets_read_assignments,  link_job_await_metadata,
+                                          offsets_end_snapshot,      await_source_ends,         offsets_note_choice,
+                                          offsets_commit_chosen,     offsets_commit_starts,     offsets_note_commit,
+                                          follow_log_starts,         drop_replaced_copies,      offsets_count_lacks,
+                                          offsets_keep_lacks,        end_offsets_round,         NULL};
     struct offsets_job *offsets = mem_alloc(sizeof *offsets);
     offsets->job = (struct link_job){.link = link, .subject = "group offsets", .steps = steps, .interval_us = OFFSETS_INTERVAL_US};
     offsets->began_us = offsets->exact_reached_us = link_now_us(link);
@@ -304,6 +293,7 @@ void offsets_job_destroy(struct offsets_job *job)
     snapshot_destroy(job->taken);
     pb_free(job->hurry);
     pb_free(job->passed);
+    pb_free(job->lacks);
     map_deinit(&job->groups);
     map_deinit(&job->places);
     map_deinit(&job->progress);
@@ -327,6 +317,11 @@ void offsets_job_describe(const struct offsets_job *job, const Skiff__LinkQuery 
     link_job_describe(&job->job, arena, status);
     status->offsets_age_ms = job->has_copied ? offsets_job_age_us(job) / 1000 + 1 : -1;
     status->are_offsets_exact = job->is_copy_exact;
+    if (job->lacks) {
+        status->lacking_records = job->lacks->lacking_records;
+        status->lacks = job->lacks->lacks;
+        status->n_lacks = job->lacks->n_lacks;
+    }
     for (size_t i = 0; job->passed && i < job->passed->n_topics; i++)
         if (query->n_patterns == 0 || link_patterns_match(query->patterns, query->n_patterns, slice_str(job->passed->topics[i])))
             status->are_offsets_exact = false;

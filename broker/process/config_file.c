@@ -1,6 +1,7 @@
 #include "broker/process/config_file.h"
 
 #include "broker/client/secret_sources.h"
+#include "broker/process/data_place.h"
 #include "broker/process/refuse.h"
 #include "common/array.h"
 #include "common/charset.h"
@@ -196,7 +197,25 @@ bool config_file_load(struct config *config, const char *path, bool is_strict)
 
 bool config_file_fill(struct config *config) { return config_fill(config, &system_reader) == ERR_OK || refuse_start("%s", config->error); }
 
-bool config_file_read(struct config *config, const char *path) { return config_file_load(config, path, false) && config_file_fill(config); }
+int32_t config_file_node_id(const struct config *config)
+{
+    int64_t old_id = config_number(config, CONFIG_BROKER_ID);
+    return old_id >= 0 ? (int32_t)old_id : config_node_id(config);
+}
+
+bool config_file_place_data(struct config *config, bool is_for_node)
+{
+    char assignment[PATH_BYTES_MAX + 16] = "log.dir=", *path = assignment + strlen(assignment);
+    bool needs_no_place = !config_has_role(config, "broker") && config->values[CONFIG_METADATA_LOG_DIR].text.n > 0;
+    if (config_log_dirs(config).n > 0) return true;
+    if (!data_place_find_for_config(path, config_file_node_id(config))) return false;
+    return (!is_for_node || needs_no_place || data_place_take_for_config(path)) && config_file_override(config, assignment);
+}
+
+bool config_file_read(struct config *config, const char *path)
+{
+    return config_file_load(config, path, false) && config_file_fill(config) && config_file_place_data(config, false);
+}
 
 bool config_file_peek(struct config *config, const char *path)
 {

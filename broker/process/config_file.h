@@ -10,6 +10,10 @@ NODISCARD bool config_file_read(struct config *config, const char *path);
 /* The same in two steps, with room for overrides between them. `is_strict` also refuses a name that is probably misspelt. */
 NODISCARD bool config_file_load(struct config *config, const char *path, bool is_strict);
 NODISCARD bool config_file_fill(struct config *config);
+/* Gives a config that names no directory its default (data_place.h). `is_for_node` also makes and locks it. */
+NODISCARD bool config_file_place_data(struct config *config, bool is_for_node);
+/* The node's id before config_finish(), which takes broker.id for node.id. */
+int32_t config_file_node_id(const struct config *config);
 /* For a file that may be anything: says nothing of what is wrong with it. */
 NODISCARD bool config_file_peek(struct config *config, const char *path);
 /* "key=value". It also replaces what the file says of the same thing under another name: log.dir replaces the file's log.dirs. */

@@ -1,5 +1,7 @@
 #include "broker/process/data_place.h"
 
+#include "broker/process/refuse.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +18,8 @@
 #define SYSTEM_PLACE     "/var/lib/skiff"
 #define THROWAWAY_PREFIX "skiff-throwaway-"
 #define OPEN_DIRS_MAX    8
+#define KAFKA_PLACE      "/tmp/kafka-logs"   /* where Kafka, and Skiff up to 0.3.0, put the data of a config without log.dirs */
+#define CONFIG_MARK      ".used-with-config" /* keeps the lasting place in use when something else fills KAFKA_PLACE later */
 
 /* Returns the path in an environment variable, or "". Only absolute paths count, as the XDG base directory specification says. */
 static const char *place_path_of(const char *variable)
@@ -89,32 +93,55 @@ static const char *temporary_base(void)
     return base && *base ? base : "/tmp";
 }
 
-static bool choose_temporary(struct data_place *place, const char *prefix)
+static bool find_node_place(char path[static PATH_BYTES_MAX], int32_t node_id)
 {
-    const char *base = temporary_base();
-    (void)snprintf(place->path, sizeof place->path, "%s/%sXXXXXX", base, prefix);
-    if (mkdtemp(place->path)) return true;
-    (void)fprintf(stderr, "skiff: cannot make a directory for data in %s: %s%s%s: name one with --override log.dirs=DIRECTORY\n", base,
-                  strerror(errno), *place->remark ? "; " : "", place->remark);
-    return false;
+    char base[PATH_BYTES_MAX - 32];
+    data_place_find_lasting(base, sizeof base);
+    (void)snprintf(path, PATH_BYTES_MAX, "%s/node-%d", base, node_id);
+    return *base || refuse_start("there is no HOME for the data: name a directory in log.dirs");
+}
+
+static bool has_entry(const char *directory, const char *name)
+{
+    char path[PATH_BYTES_MAX + 32];
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    return access(path, F_OK) == 0;
+}
+
+bool data_place_find_for_config(char path[static PATH_BYTES_MAX], int32_t node_id)
+{
+    char base[PATH_BYTES_MAX - 32];
+    bool has_kafka_place = has_entry(KAFKA_PLACE, "meta.properties") || has_entry(KAFKA_PLACE, "controller");
+    data_place_find_lasting(base, sizeof base);
+    if ((*base || !has_kafka_place) && !find_node_place(path, node_id)) return false;
+    if (has_kafka_place && !(*base && has_entry(path, CONFIG_MARK))) (void)snprintf(path, PATH_BYTES_MAX, "%s", KAFKA_PLACE);
+    return true;
+}
+
+static bool take_lasting_place(struct data_place *place)
+{
+    if (!data_place_make_directory(place->path))
+        return refuse_start("cannot use %s for the data: %s: name another directory in log.dirs", place->path, strerror(errno));
+    return take_place(place) ||
+           refuse_start("another node uses %s: stop it, or give this one another node.id or log.dirs. With --port 0 a node needs neither, "
+                        "and its data is removed on exit",
+                        place->path);
 }
 
 bool data_place_choose(struct data_place *place, int32_t node_id)
 {
-    char base[PATH_BYTES_MAX - 32];
     *place = (struct data_place){.lock = -1};
-    data_place_find_lasting(base, sizeof base);
-    (void)snprintf(place->path, sizeof place->path, "%s/node-%d", base, node_id);
-    if (!*base)
-        (void)snprintf(place->remark, sizeof place->remark, "there is no HOME");
-    else if (!data_place_make_directory(place->path))
-        (void)snprintf(place->remark, sizeof place->remark, "%s cannot be used: %s", place->path, strerror(errno));
-    else if (!take_place(place))
-        (void)snprintf(place->remark, sizeof place->remark, "another node uses %s", place->path);
-    else
-        return true;
-    place->is_temporary = choose_temporary(place, "skiff-");
-    return place->is_temporary;
+    return find_node_place(place->path, node_id) && take_lasting_place(place);
+}
+
+bool data_place_take_for_config(const char *path)
+{
+    struct data_place place = {.lock = -1};
+    if (strcmp(path, KAFKA_PLACE) == 0) return true;
+    (void)snprintf(place.path, sizeof place.path, "%s", path);
+    if (!take_lasting_place(&place)) return false;
+    int mark = openat(place.lock, CONFIG_MARK, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    return (mark >= 0 && close(mark) == 0) || refuse_start("cannot write in %s: %s", path, strerror(errno));
 }
 
 /* ---- throwaway directories ----------------------------------------------------------------------------------------- */
@@ -148,13 +175,16 @@ bool data_place_choose_throwaway(struct data_place *place)
         if (fnmatch(THROWAWAY_PREFIX "??????", entry->d_name, 0) == 0) remove_if_abandoned(entry->d_name);
     if (dir) (void)closedir(dir);
     *place = (struct data_place){.lock = -1};
-    place->is_throwaway = choose_temporary(place, THROWAWAY_PREFIX);
-    if (place->is_throwaway) (void)take_place(place); /* no other node has the new directory */
-    return place->is_throwaway;
+    (void)snprintf(place->path, sizeof place->path, "%s/" THROWAWAY_PREFIX "XXXXXX", temporary_base());
+    place->is_throwaway = mkdtemp(place->path) != NULL;
+    if (!place->is_throwaway)
+        return refuse_start("cannot make a directory for data in %s: %s: name one with --override log.dirs=DIRECTORY", temporary_base(),
+                            strerror(errno));
+    (void)take_place(place); /* no other node has the new directory */
+    return true;
 }
 
 void data_place_leave(const struct data_place *place)
 {
     if (place->is_throwaway) remove_throwaway(place->path);
-    if (place->is_temporary) (void)rmdir(place->path); /* fails unless it is empty */
 }

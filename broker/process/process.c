@@ -21,6 +21,7 @@
 #include "broker/process/advertised_names.h"
 #include "broker/process/audit_file.h"
 #include "broker/process/busy_port.h"
+#include "broker/process/cluster_id_file.h"
 #include "broker/process/config_check.h"
 #include "broker/process/default_shards.h"
 #include "broker/process/leaderships.h"
@@ -89,6 +90,7 @@ struct process {
     struct table_workers *tables;
     struct audit_sink audit;
     struct node_dirs dirs;
+    struct uuid noted_cluster_id; /* what cluster.id.file had at the start */
     struct login_key login_key;
     struct legacy_cluster *legacy; /* NULL: it meets nobody at zookeeper.connect */
     int waiting_fd;                /* tells tools that this broker does not serve yet; otherwise -1 */
@@ -262,6 +264,19 @@ static const struct listener_config *controller_listener(const struct process *p
 }
 
 /* On the heap, because it has room for all voters. */
+/* Runs on the controller's thread. Voters that all lack their volumes have founded another cluster by now, but it has no records yet. */
+static void on_cluster_known(void *user, struct uuid cluster_id)
+{
+    struct process *process = user;
+    char reason[CLUSTER_ID_REASON_MAX];
+    if (uuid_is_zero(process->noted_cluster_id)) {
+        cluster_id_file_write(io_env(process->controller_io), &process->config, cluster_id);
+    } else if (!uuid_equal(process->noted_cluster_id, cluster_id)) {
+        cluster_id_file_explain(&process->config, process->noted_cluster_id, process->dirs.controller, reason);
+        on_controller_failed(process, reason);
+    }
+}
+
 static struct controller_node_config *controller_config(struct process *process)
 {
     const struct config *config = &process->config;
@@ -275,10 +290,12 @@ static struct controller_node_config *controller_config(struct process *process)
     c->on_update = on_update;
     c->on_failed = on_controller_failed;
     c->on_upgraded = on_upgraded;
+    c->on_cluster = on_cluster_known;
     c->receiver = c->user = process;
     quorum_config_fill(&c->raft, config, &process->listeners, &process->dirs);
     if (process->legacy) legacy_cluster_fill(process->legacy, &c->raft);
     if (process->is_broker) c->raft.expected_cluster_id = broker_cluster_id(io_env(process->main_io), config);
+    if (uuid_is_zero(c->raft.expected_cluster_id)) c->raft.expected_cluster_id = process->noted_cluster_id;
     if (process->is_broker) broker_read_history(io_env(process->main_io), config, &c->raft.witnessed);
     return c;
 }
@@ -447,7 +464,7 @@ static int choose_shards(struct process *process)
     const struct data_place *place = &process->options.place;
     int64_t cores = usable_cores();
     if (cores == 0) return 1;
-    if (place->is_temporary || place->is_throwaway) cores = 1;
+    if (place->is_throwaway) cores = 1;
     default_shards_apply(&process->config, io_env(process->main_io), cores);
     return 0;
 }
@@ -702,9 +719,6 @@ static void remark_on_data(const struct process *process)
     while (str_split(&rest, ',', &dir))
         if (!*process->options.place.path && dir.n > 5 && memcmp(dir.p, "/tmp/", 5) == 0)
             log_line(&process->logger, LOG_WARN, "config", "%.*s is under /tmp: the system may delete it", SLICE_ARG(dir));
-    if (process->options.place.is_temporary)
-        log_line(&process->logger, LOG_WARN, "config", "%s: the data of this node is in the temporary %s", process->options.place.remark,
-                 process->options.place.path);
 }
 
 static void remark_on_processor(const struct process *process)
@@ -728,6 +742,8 @@ static int run_process(struct process *process)
         !node_dirs_prepare(&process->dirs, io_env(process->controller_io), &process->config) ||
         !config_check_findings(&process->config, process->dirs.controller, &process->logger) ||
         !quorum_config_check(&process->config, &process->listeners, process->dirs.controller, &process->logger) ||
+        !cluster_id_file_read(&process->config, &process->noted_cluster_id) ||
+        !quorum_config_check_founding(&process->config, &process->listeners, process->dirs.controller, process->noted_cluster_id) ||
         (process->is_broker && choose_shards(process)))
         return 1;
     set_login_key(process);

@@ -1,5 +1,6 @@
 #include "broker/process/quorum_config.h"
 
+#include "broker/process/cluster_id_file.h"
 #include "broker/process/own_address.h"
 #include "broker/process/refuse.h"
 #include "common/str.h"
@@ -65,14 +66,14 @@ bool quorum_has_metadata(const char *directory)
 
 /* A new order of log.dirs, or a new metadata.log.dir, leaves the metadata behind. Other nodes can send it again, but an only voter would
  * found a second cluster. */
-static bool check_metadata_place(const struct config *config, bool is_only_voter, const char *directory, const struct logger *logger)
+static bool check_metadata_place(const struct config *config, bool is_alone, const char *directory, const struct logger *logger)
 {
     char other[PATH_BYTES_MAX + 16];
     if (!config_has_role(config, "broker")) return true; /* it may share its config, and so log.dirs, with another node */
     for (struct slice rest = config_log_dirs(config), dir; !quorum_has_metadata(directory) && str_split(&rest, ',', &dir);) {
         (void)snprintf(other, sizeof other, "%.*s/controller", SLICE_ARG(str_trim(dir)));
         if (str_trim(dir).n == 0 || !quorum_has_metadata(other)) continue;
-        if (is_only_voter)
+        if (is_alone)
             return refuse_start("the cluster's metadata is in %s, but this config expects it in %s, which has none: move the files there, "
                                 "or undo the change of log.dirs or metadata.log.dir",
                                 other, directory);
@@ -100,14 +101,28 @@ static bool check_feature_settings(const struct config *config, const char *dire
     return true;
 }
 
+static bool is_only_voter(const struct config *config, const struct listeners *listeners)
+{
+    return slice_is_null(find_other_seed(config, listeners)) && listeners->voter_count == 1 &&
+           listeners->voters[0].id == config_node_id(config);
+}
+
+bool quorum_config_check_founding(const struct config *config, const struct listeners *listeners, const char *controller_directory,
+                                  struct uuid noted)
+{
+    char reason[CLUSTER_ID_REASON_MAX];
+    if (uuid_is_zero(noted) || !is_only_voter(config, listeners) || quorum_has_metadata(controller_directory)) return true;
+    cluster_id_file_explain(config, noted, controller_directory, reason);
+    return refuse_start("%s", reason);
+}
+
 bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                          const struct logger *logger)
 {
     char reason[CONFIG_LINE_MAX];
     if (!check_feature_settings(config, controller_directory, logger)) return false;
     bool has_seeds = !slice_is_null(find_other_seed(config, listeners));
-    bool is_only_voter = !has_seeds && listeners->voter_count == 1 && listeners->voters[0].id == config_node_id(config);
-    if (!check_metadata_place(config, is_only_voter, controller_directory, logger)) return false;
+    if (!check_metadata_place(config, is_only_voter(config, listeners), controller_directory, logger)) return false;
     if (!has_seeds || can_use_seeds(config, listeners, reason)) return true;
     if (!quorum_has_metadata(controller_directory)) return refuse_start("%s", reason);
     log_line(logger, LOG_WARN, "config", "%s. Until then that setting has no effect", reason);

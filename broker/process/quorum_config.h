@@ -19,6 +19,9 @@
  * initial.features. */
 NODISCARD bool quorum_config_check(const struct config *config, const struct listeners *listeners, const char *controller_directory,
                                    const struct logger *logger);
+/* False: the node would found a cluster by itself, although it belongs to the one that is `noted` (cluster_id_file.h). */
+NODISCARD bool quorum_config_check_founding(const struct config *config, const struct listeners *listeners,
+                                            const char *controller_directory, struct uuid noted);
 /* Whether the node is in a cluster already. */
 bool quorum_has_metadata(const char *directory);
 /* All but the expected cluster id. `raft` points into `config` and `dirs`. */

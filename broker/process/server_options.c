@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -96,9 +97,8 @@ static bool choose_defaults(struct config *config, struct server_options *option
     if (!set_default(config, CONFIG_LISTENERS, listener) || !set_default(config, CONFIG_GROUP_INITIAL_REBALANCE_DELAY_MS, "0"))
         return false;
     if (config_is_set(config, CONFIG_LOG_DIRS) || config_is_set(config, CONFIG_LOG_DIR)) return true;
-    int64_t old_id = config_number(config, CONFIG_BROKER_ID);
-    bool has_place = is_any_port ? data_place_choose_throwaway(&options->place)
-                                 : data_place_choose(&options->place, old_id >= 0 ? (int32_t)old_id : config_node_id(config));
+    bool has_place =
+        is_any_port ? data_place_choose_throwaway(&options->place) : data_place_choose(&options->place, config_file_node_id(config));
     return has_place && set_default(config, CONFIG_LOG_DIRS, options->place.path);
 }
 
@@ -109,7 +109,10 @@ bool server_options_read(struct config *config, struct server_options *options)
     if (file && !config_file_load(config, file, options->is_check)) return false;
     for (size_t i = 0; i < options->override_count; i++)
         if (!config_file_override(config, options->overrides[i])) return false;
-    if (!config_file_fill(config) || (!file && !choose_defaults(config, options))) return false;
+    if (!config_file_fill(config) || !(file ? config_file_place_data(config, !options->is_check) : choose_defaults(config, options)))
+        return false;
+    const char *id_file = getenv("SKIFF_CLUSTER_ID_FILE"); /* the package's service sets it, also for a config of an earlier release */
+    if (id_file && !set_default(config, CONFIG_CLUSTER_ID_FILE, id_file)) return false;
     if (!config_file_check_dirs(config)) return false;
     if (config_finish(config)) {
         (void)fprintf(stderr, "skiff: %s\n", config->error);

@@ -3,6 +3,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/mem.h"
+#include "proto/records/delay_header.h"
 #include "proto/records/record_walk.h"
 
 #define EXPANSION_MAX      64
@@ -148,7 +149,21 @@ enum batch_check_work batch_check_work(const struct batch_check *check)
     enum compression codec = COMPRESSION_OF(check->records.p);
     if (check->is_recompressed && codec != check->compression) return BATCH_CHECK_CONVERTS;
     bool is_opened = codec != COMPRESSION_NONE && (!check->rules.trusts_compressed || check->rules.needs_keys);
-    return is_opened || check->schemas ? BATCH_CHECK_OPENS : BATCH_CHECK_PLAIN;
+    return is_opened || check->schemas || check->due_max_ms ? BATCH_CHECK_OPENS : BATCH_CHECK_PLAIN;
+}
+
+/* Retention would delete such a record before a share group gets it. They ignore the headers of a batch that is too large to open. */
+static void check_delays(struct batch_check *check, const struct record_batch *batch)
+{
+    struct record_iterator records;
+    struct record record;
+    bool is_open = record_iterator_init(&records, batch, SHARE_OPENED_BYTES_MAX) == ERR_OK;
+    while (is_open && !check->verdict.error && record_iterator_next(&records, &record)) {
+        struct delay_header delay = record_delay_header(&record);
+        if (delay.is_present && (delay.is_time ? delay.ms : saturating_add_i64(record.timestamp, delay.ms)) > check->due_max_ms)
+            check->verdict = refuse_checked(KAFKA_INVALID_RECORD, "A record's delay is longer than the topic's retention.ms: raise that.");
+    }
+    record_iterator_deinit(&records);
 }
 
 void batch_check_run(struct batch_check *check, struct record_walker *walker)
@@ -180,6 +195,8 @@ void batch_check_run(struct batch_check *check, struct record_walker *walker)
     }
     if (check->lacks_memory) check->verdict = refuse_checked(KAFKA_INVALID_RECORD, NULL);
     if (check->verdict.record_index >= 0) list_faults(check, walker, &batch);
+    if (check->due_max_ms && !check->verdict.error && !batch_check_is_open(check)) check_delays(check, &batch);
+    if (check->verdict.error && check->converted) buf_unref(check->converted), check->converted = NULL;
 }
 
 void batch_check_deinit(struct batch_check *check)

@@ -38,6 +38,7 @@ struct batch_check {
     enum compression compression;
     int32_t level;
     struct record_batch_rules rules;
+    int64_t due_max_ms;           /* the latest time that a record's delay header may name; 0: they are not looked at */
     struct record_check *schemas; /* owned; NULL: the topic has no schema.check. Its state matters only if `verdict` has no error. */
     struct check_allowance allowance; /* the checker sets it */
     /* Out. */

@@ -23,11 +23,12 @@ static bool is_replica_here(const struct replica_manager *m, const struct image_
            replica_share_has(m->options.share, topic->id, partition);
 }
 
-bool deleted_log_is_kept(void *manager, struct uuid topic_id, int32_t partition)
+bool deleted_log_is_kept(void *manager, struct slice name, struct topic_id_partition target)
 {
     const struct replica_manager *m = manager;
-    const struct image_deleted_topic *deleted = image_deleted_get(m->image, topic_id);
-    return deleted && is_replica_here(m, deleted->topic, partition);
+    const struct image_topic *topic = image_topic_or_deleted(m->image, target.topic_id);
+    if (!is_replica_here(m, topic, target.partition)) return false;
+    return image_deleted_get(m->image, target.topic_id) || (!slice_equal_str(name, topic->name) && !MUTANT("renamed_log_is_stray"));
 }
 
 /* ---- asking ---- */

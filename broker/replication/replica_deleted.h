@@ -6,8 +6,8 @@
 
 /* ---- replica_deleted.c: their logs ---- */
 
-/* Whether this node is to keep its log of the partition, whose topic is deleted. */
-bool deleted_log_is_kept(void *manager, struct uuid topic_id, int32_t partition);
+/* Whether this node is to keep the log that it has under this topic name, because the topic is deleted or is back under another name. */
+bool deleted_log_is_kept(void *manager, struct slice name, struct topic_id_partition target);
 /* To be called when deleted topics or the settings of this node have changed, before replicas are created. */
 void deleted_logs_apply(struct replica_manager *manager);
 /* For struct disk_events. */

@@ -496,6 +496,7 @@ static enum finding read_records(struct replica_fetch *request, const struct rep
         return FINDING_GIVEN;
     }
     take_pieces(&draft->result, &read);
+    if (is_follower(request) && read.bytes > 0) draft->result.arrived_ms = plog_arrival_ms(replica->log, read.next_offset);
     *left -= read.bytes + (int64_t)(draft->result.aborted.count * sizeof(struct plog_aborted_txn));
     return read.bytes > 0 ? FINDING_GIVEN : FINDING_LATER;
 }

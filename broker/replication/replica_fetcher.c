@@ -544,8 +544,10 @@ static void on_fetcher_records(const struct replica *replica, struct buf *frame,
     }
     set_fetcher_state(replica, REPLICA_FETCH_BUSY);
     if (plog_size(replica->log) == 0) fetcher_part(replica)->empty_in_epoch = replica->partition.leader_epoch + INT64_C(1);
-    enum err err = plog_append_follower(replica_use_log(replica), frame, (size_t)(part->records.p - frame->data), part->records.n,
-                                        fetcher_part(replica)->asked_leader_epoch, &appended);
+    enum err err = MUTANT("follower_ignores_arrival") ? ERR_OK : plog_note_arrival(replica_use_log(replica), part->skiff_arrived_ms);
+    if (!err)
+        err = plog_append_follower(replica_use_log(replica), frame, (size_t)(part->records.p - frame->data), part->records.n,
+                                   fetcher_part(replica)->asked_leader_epoch, &appended);
     if (plog_end(replica->log) > replica->partition.log_end) replica_feed_log(replica, PARTITION_APPENDED, plog_end(replica->log));
     bool is_gap = err == ERR_CORRUPT && appended.gap_end > 0;
     /* A leader has no epochs below its start, so it cannot see that a log which ends there has another history. Its first batch may then

@@ -225,6 +225,7 @@ struct fetch_result {
     int64_t last_stable_offset; /* -1 with an error */
     int64_t log_start_offset;   /* -1 with an error, except OFFSET_OUT_OF_RANGE */
     int64_t missing_from;       /* for a follower: replica_missing_from(); otherwise -1 */
+    int64_t arrived_ms;         /* for a follower: plog_arrival_ms() of the records; otherwise 0 */
     bool is_diverging;          /* the log of the client diverges from ours; only if the request has last_fetched_epoch */
     int32_t diverging_epoch;
     int64_t diverging_end_offset;
@@ -306,6 +307,7 @@ struct replica_list_offset {
     bool is_replica;         /* a follower or a debugging client may see the log end */
     bool may_read_followers; /* a debugging client may ask any replica */
     bool needs_sure_leader;  /* a leader that may have been replaced does not answer */
+    bool counts_arrival;     /* records that retention keeps for their late arrival count as that young */
     void (*done)(struct replica_list_offset *request, int64_t now_us);
     void *user;
     /* Out. */
@@ -441,6 +443,8 @@ struct replica_info {
 };
 /* Returns false if the partition has no replica on this broker. */
 bool replica_manager_info(const struct replica_manager *manager, struct uuid topic_id, int32_t partition, struct replica_info *info);
+/* The settings that a replica of the topic has on this node, whether or not there is one. */
+void replica_manager_topic_settings(const struct replica_manager *manager, const struct image_topic *topic, struct topic_settings *out);
 /* Whether the replica is here, and refuses records for lack of space. */
 bool replica_manager_lacks_space(const struct replica_manager *manager, struct uuid topic_id, int32_t partition);
 /* The segments of a replica that hold no offset below its first one, in the object store and on the disk together. */

@@ -5,6 +5,7 @@
 #include "broker/replication/replica_fetcher_internal.h"
 #include "broker/replication/replica_internal.h"
 #include "broker/replication/replica_link_internal.h"
+#include "broker/replication/replica_metrics_internal.h"
 #include "broker/replication/replica_tier_internal.h"
 #include "common/checked.h"
 #include "controller/metadata/cordon.h"
@@ -87,6 +88,11 @@ static void report_lost(const struct replica *replica, const struct image_topic 
 }
 
 struct replica_share replica_manager_share(const struct replica_manager *m) { return m->options.share; }
+
+void replica_manager_topic_settings(const struct replica_manager *m, const struct image_topic *topic, struct topic_settings *out)
+{
+    topic_settings_resolve(&m->options.topic_defaults, m->image, m->options.node_id, topic, out);
+}
 
 static bool is_ours(const struct replica_manager *m, const struct image_topic *topic, int32_t partition)
 {
@@ -174,7 +180,7 @@ void replica_begin_anew(const struct replica *replica)
 static void remove_if_unknown(const struct replica *replica)
 {
     struct topic_id_partition target = replica->target;
-    if (deleted_log_is_kept(replica->manager, target.topic_id, target.partition))
+    if (deleted_log_is_kept(replica->manager, slice_str(replica->traffic->topic_name), target))
         replica_delete_but_keep_log(replica);
     else if (!image_partition_get(replica->manager->image, target.topic_id, target.partition))
         replica_delete(replica, (struct removal_cause){.reason = REMOVE_TOPIC_DELETED});

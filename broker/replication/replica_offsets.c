@@ -2,6 +2,7 @@
 #include "broker/replication/replica_tier_internal.h"
 #include "broker/replication/replica_unflushed_internal.h"
 #include "common/assert.h"
+#include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 
@@ -161,6 +162,10 @@ static void search_time(struct replica_list_offset *request, const struct replic
         finish_list_offset(request, KAFKA_KAFKA_STORAGE_ERROR);
         return;
     }
+    int64_t arrived = request->counts_arrival ? plog_first_arrived_since(replica->log, request->timestamp) : INT64_MAX;
+    if (arrived < (result.offset < 0 ? limit : result.offset))
+        result =
+            (struct plog_found_offset){.offset = max_i64(arrived, replica_first_offset(replica)), .timestamp_ms = -1, .leader_epoch = -1};
     bool is_hidden = result.offset < 0 || result.offset >= limit;
     request->offset = is_hidden ? -1 : result.offset;
     request->found_timestamp = is_hidden ? -1 : result.timestamp_ms;

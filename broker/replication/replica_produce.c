@@ -160,6 +160,8 @@ static struct batch_check describe_check(const struct replica *replica, const st
 {
     const struct topic_settings *settings = replica->settings;
     bool is_create_time = !settings->log.is_log_append_time;
+    bool limits_delays =
+        settings->heeds_delay_headers && settings->is_deleted_by_age && settings->retention_ms >= 0 && !part->request->is_restore;
     int64_t wall_ms = env_wall_ms(replica->manager->env);
     return (struct batch_check){
         .buf = part->buf,
@@ -170,6 +172,7 @@ static struct batch_check describe_check(const struct replica *replica, const st
         .is_recompressed = settings->is_recompressed,
         .compression = settings->compression,
         .level = topic_settings_compression_level(settings),
+        .due_max_ms = limits_delays ? saturating_add_i64(wall_ms, settings->retention_ms) : 0,
         .rules =
             {
                 .is_from_client = true,

@@ -311,6 +311,7 @@ static void begin_segment_copy(struct tier_job *job, int64_t from)
     segment->base_offset = name.number, segment->leader_epoch = name.epoch, segment->token = name.token;
     segment->from = from, segment->end = local.end;
     segment->max_timestamp_ms = -1, segment->stored_ms = env_wall_ms(tier_job_env(job));
+    segment->arrived_ms = tier_arrival_ms(tier, local.end);
     segment->cleaned_end = plog_cleaned_end(log), segment->purged_end = plog_purged_end(log);
 }
 

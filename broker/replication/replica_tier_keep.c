@@ -115,6 +115,11 @@ static int64_t stored_age_ms(struct tier_keeper *keeper, const Skiff__TierSegmen
         keeper->seen_us = env_now_us(keeper_env(keeper));
     }
     int64_t stamp_ms = segment->max_timestamp_ms >= 0 ? segment->max_timestamp_ms : segment->stored_ms;
+    const struct plog_config *config = &keeper->tier->replica->settings->log;
+    /* L-ARRIVAL, as in log_age.c. */
+    int64_t marked_ms = max_i64(segment->arrived_ms, saturating_add_i64(stamp_ms, plog_arrival_slack_ms(config)));
+    if (config->arrival_step_ms > 0 && !MUTANT("tier_ignores_arrival"))
+        stamp_ms = max_i64(stamp_ms, min_i64(marked_ms, segment->stored_ms));
     return clock_trust_age_ms(&keeper->tier->tiers->clock, stamp_ms, keeper->seen_us);
 }
 

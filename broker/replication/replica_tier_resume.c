@@ -137,6 +137,7 @@ static void on_found_index(struct tier_job *job)
     Skiff__TierSegment *segment = tier_found_add(&job->found, job->name, buf_slice(job->call.bytes));
     if (!segment && read_damaged_again(job)) return;
     if (segment) segment->stored_ms = env_wall_ms(tier_job_env(job));
+    if (segment) segment->arrived_ms = tier_arrival_ms(tier_of_job(job), segment->end);
     if (segment && tier_objects_have(&job->listed, snapshot))
         tier_job_call(job, (struct store_call){.verb = STORE_GET, .is_whole = true, .size = PRODUCER_SNAPSHOT_BYTES_MAX}, snapshot,
                       on_found_snapshot);

@@ -7,6 +7,7 @@
 #include "broker/storage/tier/tier_manifest.h"
 #include "broker/storage/tier/tier_read.h"
 #include "common/log_limit.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/salvage.h"
 
 #define TIER_AGAIN_US 100000 /* after the first error; see tier_backoff_us() */
@@ -52,6 +53,12 @@ struct replica_tier {
     struct tier_check *check;   /* replica_tier_check.c */
     struct tier_keeper *keeper; /* only a leader has one */
 };
+
+/* TierSegment.arrived_ms for the records below `end`. A node of 0.3.0 refuses a manifest with that field. */
+static inline int64_t tier_arrival_ms(const struct replica_tier *tier, int64_t end)
+{
+    return safe_defaults_apply(tier->tiers->manager->image) ? plog_arrival_ms(tier->replica->log, end) : 0;
+}
 
 /* ---- replica_tier.c ---- */
 

@@ -28,15 +28,18 @@ void measure_request_memory(const struct server *server, struct metrics *metrics
 
 struct group_page {
     struct metrics *metrics;
+    const struct group_shard *shard;
     struct slice group;
     uint32_t in_state[GROUP_KINDS][CONSUMER_GROUP_STATES];
 };
 
-static void put_topic(const struct group_page *page, const struct group_topic *topic)
+/* An overdue offset is left out, so that nobody is alerted about the lag of a group that has been gone for so long. */
+static void put_topic(const struct group_page *page, const struct group *group, const struct group_topic *topic)
 {
     for (uint32_t i = 0; i < group_topic_count(topic); i++) {
         char partition[16];
         struct committed_offset offset = group_topic_at(topic, i);
+        if (group_offset_is_overdue(page->shard, group, topic, &offset, page->shard->wall_ms)) continue;
         (void)snprintf(partition, sizeof partition, "%d", offset.partition);
         struct slice labels[] = {page->group, group_topic_name(topic), slice_str(partition)};
         metrics_put_labelled(page->metrics, METRIC_GROUP_OFFSET, labels, (double)offset.offset);
@@ -57,7 +60,7 @@ static void put_group(struct group_page *page, const struct group *group)
         return;
     }
     MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic)
-        if (!hidden_name_is(group_topic_name(topic))) put_topic(page, topic);
+        if (!hidden_name_is(group_topic_name(topic))) put_topic(page, group, topic);
 }
 
 void measure_groups(const struct group_coordinator *groups, struct metrics *metrics)
@@ -67,6 +70,7 @@ void measure_groups(const struct group_coordinator *groups, struct metrics *metr
     uint32_t shard_at = 0;
     for (const struct group_shard *shard; (shard = group_coordinator_next(groups, &shard_at)) != NULL;) {
         uint32_t group_at = 0;
+        page.shard = shard;
         offset_count += shard->offset_count;
         for (const struct group *group; (group = group_shard_next(shard, &group_at)) != NULL; group_count++) put_group(&page, group);
     }

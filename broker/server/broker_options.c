@@ -96,12 +96,12 @@ struct topic_settings topic_defaults(const struct config *config)
     settings.cleaning.dirty_ratio = strtod(config_text(config, CONFIG_LOG_CLEANER_MIN_CLEANABLE_RATIO), NULL);
     settings.timestamp_before_max_ms = config_number(config, CONFIG_LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS);
     settings.timestamp_after_max_ms = config_number(config, CONFIG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS);
+    settings.file = config;
     settings.retention_ms = config_retention_ms(config);
     settings.retention_bytes = config_number(config, CONFIG_LOG_RETENTION_BYTES);
     settings.local_retention_ms = config_number(config, CONFIG_LOG_LOCAL_RETENTION_MS);
     settings.local_retention_bytes = config_number(config, CONFIG_LOG_LOCAL_RETENTION_BYTES);
     settings.is_deleted_by_age = str_list_has(slice_str(policy), slice_str("delete"));
-    settings.min_insync = config_number(config, CONFIG_MIN_INSYNC_REPLICAS);
     topic_settings_set_compression(&settings, config_text(config, CONFIG_COMPRESSION_TYPE));
     settings.gzip_level = config_number(config, CONFIG_COMPRESSION_GZIP_LEVEL);
     settings.lz4_level = config_number(config, CONFIG_COMPRESSION_LZ4_LEVEL);
@@ -210,14 +210,16 @@ struct controller_channel_options broker_channel_options(const struct config *co
     for (size_t i = 0; i < listeners->count; i++)
         if (!listeners->items[i].is_controller && i != listeners->inter_broker)
             advertised[count++] = advertise_broker(&listeners->items[i], ports[i]);
-    return (struct controller_channel_options){.node_id = config_node_id(config),
-                                               .listeners = advertised,
-                                               .listener_count = count,
-                                               .log_dirs = config_log_dirs(config),
-                                               .cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text,
-                                               .rack = rack ? rack : "",
-                                               .heartbeat_interval_ms = config_number(config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS),
-                                               .request_timeout_ms = config_number(config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS)};
+    struct controller_channel_options options = {.node_id = config_node_id(config),
+                                                 .listeners = advertised,
+                                                 .listener_count = count,
+                                                 .log_dirs = config_log_dirs(config),
+                                                 .cordoned_dirs = config->values[CONFIG_CORDONED_LOG_DIRS].text,
+                                                 .rack = rack ? rack : "",
+                                                 .heartbeat_interval_ms = config_number(config, CONFIG_BROKER_HEARTBEAT_INTERVAL_MS),
+                                                 .request_timeout_ms = config_number(config, CONFIG_CONTROLLER_SOCKET_TIMEOUT_MS)};
+    cluster_settings_report(config, options.file_settings);
+    return options;
 }
 
 void broker_explain_listen(const struct listener_config *listener, enum err err, char reason[static CONFIG_LINE_MAX])

@@ -15,7 +15,8 @@ enum config_finding_kind {
     CONFIG_IGNORED = 2,           /* stops a new node. One with data starts, so that no upgrade fails half-way. */
     CONFIG_LETS_STRANGERS_IN = 3, /* stops every node */
     CONFIG_ALLOWS_FAULTS = 4,
-    CONFIG_UNLIMITED_LINKS = 5
+    CONFIG_UNLIMITED_LINKS = 5,
+    CONFIG_DISAGREES = 6 /* the cluster has stored another value */
 };
 
 struct config_finding {

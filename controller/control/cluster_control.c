@@ -12,6 +12,7 @@
 #include "controller/control/replica_claims.h"
 #include "controller/control/replication_control.h"
 #include "controller/metadata/offline_notes.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/salvage.h"
 #include "proto/pb.h"
 
@@ -398,8 +399,11 @@ void cluster_bootstrap(struct control *control, const char *cluster_id, const st
     char text[16];
     records_add_cluster(control->records, cluster_id);
     feature_bootstrap(control);
-    (void)snprintf(text, sizeof text, "%d", defaults->min_insync_replicas);
-    add_default(control, "min.insync.replicas", text);
+    (void)snprintf(text, sizeof text, "%d", max_i32(defaults->min_insync_replicas, 1));
+    /* Nodes of 0.3.0 need a stored value. */
+    if (defaults->min_insync_replicas > 0 ||
+        feature_first_level(control, feature_find(SLICE_LITERAL(FEATURE_SKIFF))) < SKIFF_LEVEL_SAFE_DEFAULTS)
+        add_default(control, "min.insync.replicas", text);
     add_default(control, "log.flush.policy", defaults->is_flushing ? "fsync" : "os");
     note_put_broker(control, NO_BROKER, NOTE_BALANCER, NOTE_BALANCER_FOUNDED);
     records_cut(control->records);

@@ -58,7 +58,7 @@ void cluster_unregister_broker(struct control *control, int32_t broker_id, struc
 /* The first records of a new cluster: its id, the feature levels, and the defaults that must be alike on all controllers.
  * No-op if the image has them. */
 struct cluster_defaults {
-    int32_t min_insync_replicas; /* min.insync.replicas */
+    int32_t min_insync_replicas; /* min.insync.replicas; 0: it is not set */
     bool is_flushing;            /* log.flush.policy */
     bool is_unclean_allowed;     /* unclean.leader.election.enable */
     const char *cluster_name;    /* the id as it was given when the node was formatted; may be NULL */

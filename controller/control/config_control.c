@@ -1,5 +1,6 @@
 #include "controller/control/config_control.h"
 
+#include "common/array.h"
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/client_metrics_config.h"
@@ -17,6 +18,7 @@
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/dynamic_rules.h"
 #include "controller/metadata/notes.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/topic_rules.h"
 #include "proto/table_status.h"
 
@@ -183,6 +185,21 @@ static struct refusal check_value(struct control *control, const struct setting 
     return NOT_REFUSED;
 }
 
+/* Nodes of 0.3.0 would ignore these. */
+static bool needs_safe_defaults(const struct control *control, const struct setting *setting)
+{
+    return !safe_defaults_apply(control->image) && (setting == &topic_config_table[TOPIC_CONFIG_RETENTION_BY_ARRIVAL] ||
+                                                    setting == &config_table[CONFIG_LOG_RETENTION_BY_ARRIVAL] ||
+                                                    setting == &group_config_table[GROUP_CONFIG_SHARE_DELIVERY_BACKOFF_MS] ||
+                                                    setting == &config_table[CONFIG_DELETE_INTERNAL_TOPIC_ENABLE]);
+}
+
+static struct refusal refuse_below_safe_defaults(struct control *control, const struct setting *setting)
+{
+    return REFUSE(control, INVALID_CONFIG, "%s needs skiff.version %d: run `skiff cluster upgrade`.", setting->name,
+                  SKIFF_LEVEL_SAFE_DEFAULTS);
+}
+
 static struct refusal check_table_setting(struct control *control, struct slice topic, const struct setting *setting, struct slice value)
 {
     const struct config *file = control->settings->file;
@@ -227,6 +244,7 @@ static struct refusal check_topic_value(struct control *control, struct slice to
 {
     const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, name);
     if (!setting) return REFUSE(control, INVALID_CONFIG, "Unknown topic config name: %.*s", SLICE_ARG(name));
+    if (needs_safe_defaults(control, setting)) return refuse_below_safe_defaults(control, setting);
     if (setting == &topic_config_table[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE] && topic_flag_is_on(value)) return check_tiering(control);
     if (topic_config_is_of_schemas(setting) && topic_is_written_by_brokers(topic))
         return REFUSE(control, INVALID_CONFIG, "%s cannot be set on %.*s: its records have no schemas.", setting->name, SLICE_ARG(topic));
@@ -294,6 +312,7 @@ static struct refusal check_named(const struct config_edit *edit, struct slice n
     if (edit->type == CONFIG_RESOURCE_TOPIC) return check_topic_value(edit->control, slice_str(edit->resource_name), name, value);
     if (edit->type == CONFIG_RESOURCE_CLIENT_METRICS) return check_client_metrics_value(edit, name, value);
     const struct setting *setting = setting_of(edit, name);
+    if (needs_safe_defaults(edit->control, setting)) return refuse_below_safe_defaults(edit->control, setting);
     if (!setting && edit->type == CONFIG_RESOURCE_GROUP)
         return REFUSE(edit->control, INVALID_CONFIG, "Unknown group config name: %.*s", SLICE_ARG(name));
     if (setting == &group_config_table[GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME] ||
@@ -315,9 +334,10 @@ static void note_min_isr(struct config_edit *edit, struct slice name, struct sli
     if (slice_is_null(value)) {
         const char *cluster =
             edit->topic ? image_configs_get(image_broker_configs(edit->control->image, NO_BROKER), "min.insync.replicas") : NULL;
-        value = slice_str(cluster ? cluster : "1");
+        value = slice_str(cluster);
     }
-    if (!str_parse_i64(str_trim(value), &edit->min_isr) || edit->min_isr < 1) edit->min_isr = 1;
+    edit->min_isr = 0;
+    if (!slice_is_null(value) && (!str_parse_i64(str_trim(value), &edit->min_isr) || edit->min_isr < 1)) edit->min_isr = 1;
 }
 
 /* Elections use only the value for all brokers (image_min_isr()). A value for one broker would have no effect. */
@@ -360,9 +380,13 @@ static struct refusal check_change(const struct config_edit *edit, struct slice 
         return REFUSE(control, INVALID_CONFIG, "%.*s has %zu bytes; at most %zu can be stored.", SLICE_ARG(name), value.n, value_max);
     if (is_min_isr_of_one_broker(edit, name))
         return REFUSE(control, INVALID_CONFIG, "min.insync.replicas cannot be set for one broker: set it for a topic, or for all brokers.");
-    if (edit->type == CONFIG_RESOURCE_BROKER && slice_is_null(value) && slice_equal_str(name, "min.insync.replicas"))
-        return REFUSE(control, INVALID_CONFIG,
-                      "min.insync.replicas of all brokers cannot be removed: the controllers elect leaders by it. Set it to 1 instead.");
+    /* As in Kafka if the file names it, and it would be stored again at once (settings_control.h). */
+    const struct config *file = control->settings->file;
+    bool must_be_stored = !safe_defaults_apply(control->image) || (file && config_is_set(file, CONFIG_MIN_INSYNC_REPLICAS));
+    if (edit->type == CONFIG_RESOURCE_BROKER && slice_is_null(value) && slice_equal_str(name, "min.insync.replicas") && must_be_stored)
+        return REFUSE(control, INVALID_CONFIG, "min.insync.replicas of all brokers cannot be removed %s.",
+                      safe_defaults_apply(control->image) ? "while their configs name it: remove it there first"
+                                                          : "below skiff.version 10: run `skiff cluster upgrade` first");
     return slice_is_null(value) ? NOT_REFUSED : check_named(edit, name, str_trim(value));
 }
 
@@ -397,6 +421,24 @@ static bool go_together(const struct slice own[static TOPIC_CONFIG_COUNT], const
     return topic_rules_check(values, reason);
 }
 
+/* Brokers apply no retention to such a topic, so the setting would have no effect. */
+static struct refusal check_protected_topic(const struct config_edit *edit, const struct slice before[static TOPIC_CONFIG_COUNT])
+{
+    static const enum topic_config KEYS[] = {TOPIC_CONFIG_CLEANUP_POLICY, TOPIC_CONFIG_RETENTION_MS, TOPIC_CONFIG_RETENTION_BYTES};
+    struct control *control = edit->control;
+    struct slice values[ARRAY_COUNT(KEYS)];
+    bool is_changed = false;
+    if (!topic_is_protected(control->image, control->settings->file, slice_str(edit->resource_name))) return NOT_REFUSED;
+    for (size_t i = 0; i < ARRAY_COUNT(KEYS); i++) {
+        values[i] = slice_is_null(edit->own[KEYS[i]]) ? edit->alteration->defaults[KEYS[i]].text : edit->own[KEYS[i]];
+        is_changed |= !slice_equal(edit->own[KEYS[i]], before[KEYS[i]]);
+    }
+    bool has_limit = !str_begins_with(values[1], "-") || !str_begins_with(values[2], "-");
+    if (!is_changed || !has_limit || !str_list_has(values[0], SLICE_LITERAL("delete"))) return NOT_REFUSED;
+    return REFUSE(control, POLICY_VIOLATION, "%s holds the cluster's own state, which retention would delete. " TOPIC_PROTECTED_ADVICE,
+                  edit->resource_name);
+}
+
 /* Older versions accepted settings that break a rule. They stay as they are until a request changes them. */
 static struct refusal check_config_changes(struct config_edit *edit)
 {
@@ -418,7 +460,7 @@ static struct refusal check_config_changes(struct config_edit *edit)
         (go_together(before, edit->alteration->defaults, now) || strcmp(now, after) != 0))
         return REFUSE(edit->control, INVALID_CONFIG, "%s", after);
     if (!edit->topic) return REFUSE(edit->control, UNKNOWN_TOPIC_OR_PARTITION, "The topic '%s' does not exist.", edit->resource_name);
-    return NOT_REFUSED;
+    return check_protected_topic(edit, before);
 }
 
 /* ---- lists ----------------------------------------------------------------------------------------------------------- */

@@ -18,11 +18,17 @@
 struct control_settings {
     const struct config *file;          /* for topics without settings of their own; may be NULL */
     int32_t default_partitions;         /* num.partitions */
-    int16_t default_replication_factor; /* default.replication.factor */
+    int16_t default_replication_factor; /* default.replication.factor; 0: it is not set */
     bool is_topic_deletion_enabled;     /* delete.topic.enable */
     bool ignores_case;                  /* the file system of some broker does, as on macOS */
     uint32_t internal_replicas;         /* offsets.topic.replication.factor: what internal topics grow to as brokers join */
     int64_t unclean_recovery_ms;        /* unclean.recovery.timeout.ms */
+};
+
+/* The lowest skiff.version that some controller supports at most, and that controller. */
+struct controllers_level {
+    uint32_t level; /* 0: nobody was asked */
+    int32_t node_id;
 };
 
 struct asked_node;
@@ -43,6 +49,7 @@ struct control {
     const struct reach *reach;            /* brokers that are cut off; may be NULL */
     struct refusal_log refusals;          /* out */
     struct budget_watch *budgets;         /* out; may be NULL */
+    struct controllers_level controllers; /* only for decisions about features */
     const struct access *access;          /* what the client may do; NULL: no client has asked */
     const struct asked_node *asked;       /* this controller, if a client has sent it changes of configs itself; otherwise NULL */
     int64_t wall_ms;                      /* only to be stored */

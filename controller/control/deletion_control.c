@@ -7,13 +7,20 @@
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_defaults.h"
 #include "controller/metadata/deleted_records.h"
+#include "controller/metadata/safe_defaults.h"
 #include "proto/pb.h"
 
 #define NEW_CLUSTER_DELAY_MS INT64_C(3600000)
+#define SCHEMA_ID_STEP       1000000
 
 /* ---- deleting ---- */
 
 void deletion_bootstrap(struct control *control) { note_put_broker(control, NO_BROKER, NOTE_KEEPS_DELETED, NOTE_SET); }
+
+bool deletion_is_enabled(const struct control *control)
+{
+    return control->settings->is_topic_deletion_enabled && setting_number_in_force(control->image, NULL, CONFIG_DELETE_TOPIC_ENABLE);
+}
 
 static int64_t deletion_delay_ms(const struct control *control, const struct image_topic *topic)
 {
@@ -55,6 +62,14 @@ static void note_reuse_of_name(struct control *control, const char *name)
     records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UPDATE, earlier->topic->id, &next);
 }
 
+/* Records still name the ids of the deleted topic. The registry gives them out in order, so a wide step leaves them behind. */
+static void pass_old_schema_ids(struct control *control)
+{
+    int64_t floor = 0;
+    (void)str_parse_i64(slice_str(note_of_broker(control->image, NO_BROKER, NOTE_SCHEMA_IDS)), &floor);
+    note_put_broker(control, NO_BROKER, NOTE_SCHEMA_IDS, ARENA_TEXT(control->arena, "%lld", (long long)floor + SCHEMA_ID_STEP));
+}
+
 const char *deletion_why_final(const struct control *control, const struct image_topic *topic)
 {
     /* The state in the coordinators' topics must not come back after clients have gone on without it. */
@@ -66,6 +81,7 @@ void deletion_begin(struct control *control, const struct image_topic *topic)
 {
     int64_t delay_ms = deletion_delay_ms(control, topic);
     note_reuse_of_name(control, topic->name);
+    if (strcmp(topic->name, SCHEMAS_TOPIC) == 0 && safe_defaults_apply(control->image)) pass_old_schema_ids(control);
     if (deletion_why_final(control, topic)) {
         records_add_remove_topic(control->records, topic->id);
         records_cut(control->records);

@@ -7,6 +7,8 @@
 
 /* For the first batch of a new cluster. */
 void deletion_bootstrap(struct control *control);
+/* delete.topic.enable. Both the cluster and the file of this controller can forbid it. */
+bool deletion_is_enabled(const struct control *control);
 /* Deletes the topic. It is kept unless its delay is 0. */
 void deletion_begin(struct control *control, const struct image_topic *topic);
 /* Why the topic would not be kept; NULL: it would. */

@@ -1,6 +1,7 @@
 #include "controller/control/feature_control.h"
 
 #include "common/array.h"
+#include "common/checked.h"
 #include "controller/control/deletion_control.h"
 #include "controller/control/scram_control.h"
 
@@ -26,6 +27,11 @@ struct refusal feature_check_broker(struct control *control, Skiff__FeatureRange
 /* ---- UpdateFeatures -------------------------------------------------------------------------------------------------- */
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
+
+static uint32_t limit_of_controllers(const struct control *control, const struct feature *feature)
+{
+    return strcmp(feature->name, FEATURE_SKIFF) == 0 && control->controllers.level ? control->controllers.level : feature->level_max;
+}
 
 /* NULL: all support it. */
 static const struct image_broker *find_broker_without(const struct control *control, const struct feature *feature, uint32_t level)
@@ -63,6 +69,10 @@ static struct refusal check_feature_direction(struct control *control, const str
                       "Invalid update version %u for feature %s. Can't downgrade the version of this feature without setting the upgrade "
                       "type to either safe or unsafe downgrade.",
                       wanted, feature->name);
+    /* The lower level would not understand what the higher one has written. */
+    if (wanted < now && strcmp(feature->name, FEATURE_SKIFF) == 0)
+        return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. It cannot be downgraded.", wanted,
+                      feature->name);
     if (wanted > now && type != UPGRADE)
         return REFUSE(control, INVALID_UPDATE_VERSION, "Invalid update version %u for feature %s. Can't downgrade to a newer version.",
                       wanted, feature->name);
@@ -94,6 +104,11 @@ static struct refusal update_one(struct control *control, struct slice name, int
         return REFUSE(control, INVALID_UPDATE_VERSION,
                       "Invalid update version %d for feature %s. Not all brokers support it: upgrade broker %d.", level, feature->name,
                       broker->id);
+    if (wanted > now && wanted > limit_of_controllers(control, feature))
+        return REFUSE(control, INVALID_UPDATE_VERSION,
+                      "Invalid update version %d for feature %s. Controller %d supports no more than %u, or has not answered: upgrade it, "
+                      "or start it.",
+                      level, feature->name, control->controllers.node_id, control->controllers.level);
     struct refusal refusal = check_feature_direction(control, feature, now, wanted, type);
     if (!is_refused(refusal) && wanted != now) records_add_feature(control->records, feature->name, wanted);
     return refusal;
@@ -124,13 +139,17 @@ void feature_update(struct control *control, int16_t version, const struct updat
 
 /* ---- a new cluster --------------------------------------------------------------------------------------------------- */
 
-void feature_bootstrap(struct control *control)
+uint32_t feature_first_level(const struct control *control, const struct feature *feature)
 {
     const struct config *file = control->settings->file;
-    struct slice list = file ? file->values[CONFIG_INITIAL_FEATURES].text : SLICE_NULL;
+    uint32_t level = feature_initial_level(file ? file->values[CONFIG_INITIAL_FEATURES].text : SLICE_NULL, feature, feature->level_first);
+    return (uint32_t)max_i64(min_i64(level, limit_of_controllers(control, feature)), feature->level_min);
+}
+
+void feature_bootstrap(struct control *control)
+{
     for (const struct feature *feature = FEATURES; feature < FEATURES + FEATURE_COUNT; feature++) {
-        uint32_t level = feature_initial_level(list, feature, feature->level_first);
-        if (level < feature->level_min) level = feature->level_min;
+        uint32_t level = feature_first_level(control, feature);
         if (level) records_add_feature(control->records, feature->name, level);
     }
     scram_bootstrap(control);

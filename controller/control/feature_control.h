@@ -14,5 +14,7 @@ void feature_update(struct control *control, int16_t version, const struct updat
                     struct update_features_response *response);
 /* Finalizes the levels of a new cluster, and writes its first users. */
 void feature_bootstrap(struct control *control);
+/* The level that feature_bootstrap() writes. */
+uint32_t feature_first_level(const struct control *control, const struct feature *feature);
 
 #endif

@@ -4,10 +4,10 @@
 #include "controller/control/config_control.h"
 #include "controller/control/topic_control.h"
 #include "controller/metadata/config_resource.h"
+#include "controller/metadata/safe_defaults.h"
 #include "proto/codec_build.h"
 #include "proto/pb_build.h"
 
-#define LINKED_REPLICAS 3 /* unless the link or default.replication.factor asks for another number */
 enum { OPERATION_SET, OPERATION_DELETE };
 
 struct topic_sync {
@@ -51,7 +51,8 @@ static int16_t replicas_of_link(const struct control *control, const Skiff__Link
 {
     if (link->replication_factor > 0) return (int16_t)min_i32(link->replication_factor, INT16_MAX);
     if (control->settings->default_replication_factor > 1) return control->settings->default_replication_factor;
-    return (int16_t)min_i64(map_count(&control->image->brokers), LINKED_REPLICAS);
+    if (control->settings->default_replication_factor == 0 && safe_defaults_apply(control->image)) return -1; /* then it grows, too */
+    return (int16_t)min_i64(map_count(&control->image->brokers), SAFE_REPLICAS);
 }
 
 static void plan_linked_topic(struct topic_sync *sync, const Skiff__LinkTopicChange *change)

@@ -3,9 +3,12 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/config/drain_order.h"
+#include "common/mutant.h"
 #include "controller/control/note_control.h"
 #include "controller/control/partition_edit.h"
+#include "controller/control/reassign_control.h"
 #include "controller/metadata/cordon.h"
+#include "controller/metadata/safe_defaults.h"
 
 /* The moves to a broker share its throttle, and each must outrun the producers of its partition. So only a few run at a time. */
 #define BACKLOG_SECONDS   5 /* no more moves start while so much is left to copy */
@@ -88,9 +91,33 @@ static bool is_any_share_due(const struct image *image)
     return false;
 }
 
+/* Growth that waits for a broker that is down is no work: the image changes when that broker is back. */
+static bool can_any_topic_grow(const struct image *image)
+{
+    const struct image_broker *broker = NULL;
+    const struct image_topic *topic = NULL;
+    uint32_t factor = safe_replication_factor(image), open = 0;
+    for (uint32_t at = 0; (broker = image_next_broker(image, &at));)
+        open += image_broker_is_active(broker) && !cordon_is_closed(image, broker->id);
+    for (uint32_t at = 0; factor > 1 && (topic = image_next_topic(image, &at));) {
+        if (!image_configs_get(&topic->configs, NOTE_GROWS)) continue;
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct image_partition *partition = &topic->partitions[i];
+            if (partition->replica_count >= factor || partition->leader == NO_LEADER || image_reassignment_get(image, topic->id, i))
+                continue;
+            uint32_t taken = 0;
+            for (uint32_t k = 0; k < partition->replica_count; k++)
+                taken +=
+                    image_is_active(image, image_replicas(partition).ids[k]) && !cordon_is_closed(image, image_replicas(partition).ids[k]);
+            if (taken < open) return !MUTANT("topics_do_not_grow");
+        }
+    }
+    return false;
+}
+
 bool move_has_work(const struct image *image, const struct config *file)
 {
-    if (move_throttle_rate(image) || find_open_orders(image).rate) return true;
+    if (move_throttle_rate(image) || find_open_orders(image).rate || can_any_topic_grow(image)) return true;
     return is_balancer_on(image, file) && (!note_of_broker(image, NO_BROKER, NOTE_BALANCER) || is_any_share_due(image));
 }
 
@@ -213,6 +240,36 @@ static struct slice find_blocked_reassignment(const struct control *control, con
     return SLICE_NULL;
 }
 
+static bool are_enough_under_way(const struct step *step, const struct plan *plan, int64_t backlog)
+{
+    bool is_enough_for_each_broker = step->moves + 1 >= plan->broker_count;
+    return step->moves >= DRAIN_MOVES_MAX || (is_enough_for_each_broker && backlog / BACKLOG_SECONDS >= step->rate);
+}
+
+/* The internal topics come first, and then the smallest partitions, so that most are safe soon. Growth does not wait for calm: until it
+ * ends, a disk can lose records. */
+static void start_growth(struct step *step)
+{
+    struct plan plan;
+    const struct image *image = step->control->image;
+    if (reassign_grow_internal_topics(step->control, step->control->settings->internal_replicas, DRAIN_MOVES_MAX) > 0) return;
+    if (!begin_step_plan(step, &plan)) return;
+    int64_t backlog = step->outcome.bytes_left;
+    uint32_t factor = safe_replication_factor(image);
+    for (size_t i = plan.partition_count; i-- > 0 && !are_enough_under_way(step, &plan, backlog);) {
+        struct plan_partition *partition = &plan.partitions[i];
+        if (!partition->grows || note_of_move(image_topic_by_name(image, partition->topic), partition->index)) continue;
+        bool pauses_writes = plan_pauses_writes(partition);
+        enum plan_obstacle obstacle = plan_grow(&plan, partition, factor);
+        if ((obstacle == PLAN_NO_SPACE || obstacle == PLAN_LONG_PAUSE) && !step->outcome.obstacle.n)
+            step->outcome.obstacle = plan_explain(step->control->arena, partition, obstacle);
+        if (!partition->is_changed) continue;
+        start_move(step, partition, pauses_writes ? NOTE_MOVE_RUSH : NOTE_MOVE_GROW);
+        backlog += partition->bytes;
+        step->outcome.news = arena_printf(step->control->arena, "topics without a chosen replication factor grow to %u replicas", factor);
+    }
+}
+
 static void start_drain_moves(struct step *step)
 {
     struct plan plan;
@@ -220,9 +277,9 @@ static void start_drain_moves(struct step *step)
     int64_t backlog = step->outcome.bytes_left;
     for (size_t i = 0; i < plan.partition_count; i++) {
         struct plan_partition *partition = &plan.partitions[i];
-        bool is_enough_for_each_broker = step->moves + 1 >= plan.broker_count;
-        bool is_enough = step->moves >= DRAIN_MOVES_MAX || (is_enough_for_each_broker && backlog / BACKLOG_SECONDS >= step->rate);
-        if (is_enough && !note_of_move(image_topic_by_name(step->control->image, partition->topic), partition->index)) continue;
+        if (are_enough_under_way(step, &plan, backlog) &&
+            !note_of_move(image_topic_by_name(step->control->image, partition->topic), partition->index))
+            continue;
         enum plan_obstacle obstacle = plan_drain(&plan, partition);
         if (obstacle != PLAN_NO_OBSTACLE && !step->outcome.obstacle.n)
             step->outcome.obstacle = plan_explain(step->control->arena, partition, obstacle);
@@ -294,7 +351,8 @@ struct move_outcome move_step(struct control *control, const struct move_input *
     /* A plan is made from the image, which does not have the records of this step yet. */
     bool is_image_current = records_is_empty(control->records);
     if (is_image_current && step.orders.has_drain) start_drain_moves(&step);
-    if (is_image_current && is_balancing) start_balancer_round(&step);
+    if (is_image_current && records_is_empty(control->records) && can_any_topic_grow(image)) start_growth(&step);
+    if (is_image_current && records_is_empty(control->records) && is_balancing) start_balancer_round(&step);
     /* The rate stays between the rounds, because a change of it makes each broker look at all its replicas. */
     bool needs_rate = step.orders.rate || step.moves || (is_balancing && move_throttle_rate(image));
     note_put_broker(control, NO_BROKER, NOTE_MOVE_RATE,

@@ -1,5 +1,5 @@
 /* The replicas that the controller moves by itself: away from the brokers in drained.brokers, and, as the balancer, to brokers that are due
- * their share (docs/operate/scaling.md).
+ * their share (docs/operate/scaling.md). It also adds replicas to topics whose replication factor nobody has chosen.
  *
  * A *move* is an ordinary reassignment with a NOTE_MOVE beside it (notes.h). So rule E6 of partition_edit.h keeps its records safe, and a
  * reassignment without the note is an operator's, which is never touched. All state is in the image: the next controller goes on where this

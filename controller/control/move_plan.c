@@ -5,6 +5,7 @@
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/limits.h"
+#include "controller/metadata/safe_defaults.h"
 
 #include <stdlib.h>
 
@@ -93,6 +94,11 @@ static struct plan_means find_plan_means(const struct plan *plan)
                                .partition_bytes = (double)total.led_bytes / (double)max_i64(total.leaders, 1)};
     if (means.bytes < means.replicas * SMALL_BYTES) means.bytes = means.replicas * SMALL_BYTES;
     return means;
+}
+
+static double held_by(const struct plan_means *means, const struct plan_broker *broker)
+{
+    return (double)broker->load.bytes / means->bytes + COUNT_WEIGHT * (double)broker->load.replicas / means->replicas;
 }
 
 /* Half of what the imbalance falls by if a replica of this size moves, less the tolerance. */
@@ -253,6 +259,43 @@ enum plan_obstacle plan_drain(struct plan *plan, struct plan_partition *partitio
     return PLAN_NO_OBSTACLE;
 }
 
+/* ---- growing --------------------------------------------------------------------------------------------------------- */
+
+static enum plan_obstacle add_plan_replica(struct plan *plan, struct plan_partition *partition)
+{
+    struct plan_means means = find_plan_means(plan);
+    struct vacancy vacancy = {.plan = plan, .partition = partition, .target = plan_replicas(partition), .place = partition->replica_count};
+    struct plan_broker *best = NULL;
+    enum plan_obstacle obstacle = PLAN_BROKER_DOWN;
+    uint32_t fewest = NO_CANDIDATE;
+    for (struct plan_broker *broker = plan->brokers; broker < plan->brokers + plan->broker_count; broker++) {
+        uint32_t mates = mates_in_vacancy(&vacancy, broker);
+        if (mates == NO_CANDIDATE || mates > fewest || !broker->is_active) continue;
+        obstacle = PLAN_NO_SPACE;
+        if (!has_disk_space_for(broker, partition) || (mates == fewest && held_by(&means, broker) >= held_by(&means, best))) continue;
+        best = broker;
+        fewest = mates;
+    }
+    if (!best) return obstacle;
+    best->free_bytes -= partition->bytes;
+    count_plan_load(plan, partition, -1);
+    partition->replicas[partition->replica_count++] = best->id;
+    count_plan_load(plan, partition, 1);
+    partition->is_changed = true;
+    return PLAN_NO_OBSTACLE;
+}
+
+enum plan_obstacle plan_grow(struct plan *plan, struct plan_partition *partition, uint32_t factor)
+{
+    enum plan_obstacle obstacle = PLAN_NO_OBSTACLE;
+    ASSERT(factor <= SAFE_REPLICAS);
+    if (partition->replica_count >= factor || partition->is_moving) return PLAN_NO_OBSTACLE;
+    if (!partition->has_leader) return PLAN_NO_LEADER;
+    if (plan_pauses_writes(partition) && partition->bytes > PLAN_PAUSE_BYTES_MAX) return PLAN_LONG_PAUSE;
+    while (obstacle == PLAN_NO_OBSTACLE && partition->replica_count < factor) obstacle = add_plan_replica(plan, partition);
+    return obstacle;
+}
+
 struct slice plan_explain(struct arena *arena, const struct plan_partition *partition, enum plan_obstacle obstacle)
 {
     const char *name = (const char *)arena_printf(arena, "%.*s-%d", SLICE_ARG(partition->topic), partition->index).p;
@@ -286,7 +329,7 @@ struct plan_broker *plan_next_due(const struct plan *plan)
     double least = 0;
     for (size_t i = 0; i < plan->broker_count; i++) {
         struct plan_broker *broker = &plan->brokers[i];
-        double held = (double)broker->load.bytes / means.bytes + COUNT_WEIGHT * (double)broker->load.replicas / means.replicas;
+        double held = held_by(&means, broker);
         if (!broker->is_due || !broker->is_active || broker->is_closed || (best && held >= least)) continue;
         best = broker;
         least = held;

@@ -4,7 +4,7 @@
  * The caller describes brokers and partitions, calls plan_begin(), and then asks for one change after the other. A change rewrites the
  * replicas of a partition in place. Every change keeps these rules:
  *
- *  M1  The partition keeps its number of replicas, each on a broker of its own.
+ *  M1  Each replica has a broker of its own. Only plan_grow() changes their number.
  *
  *  M2  Only an active broker that is not closed and has the space gets a replica.
  *
@@ -41,12 +41,13 @@ struct plan_broker {
 struct plan_partition {
     struct slice topic;
     int32_t index;
-    int32_t *replicas; /* during a reassignment: its target */
+    int32_t *replicas; /* during a reassignment: its target. For plan_grow() it has room for SAFE_REPLICAS */
     uint32_t replica_count;
     int32_t min_isr; /* as configured */
     int64_t bytes;
     bool has_leader, is_in_sync, is_moving;
     bool is_pinned;              /* only a drain may change it */
+    bool grows;                  /* nobody has chosen its replication factor */
     bool is_changed, loses_rack; /* set by the plan */
 };
 
@@ -80,6 +81,8 @@ enum plan_obstacle {
 };
 /* Replaces all drained brokers among the replicas. Changes nothing if there is an obstacle. */
 enum plan_obstacle plan_drain(struct plan *plan, struct plan_partition *partition);
+/* Adds replicas until the partition has `factor`, in racks that have none if it can. With an obstacle, it may have added some. */
+enum plan_obstacle plan_grow(struct plan *plan, struct plan_partition *partition, uint32_t factor);
 /* What is in the way, and what to do about it. */
 struct slice plan_explain(struct arena *arena, const struct plan_partition *partition, enum plan_obstacle obstacle);
 

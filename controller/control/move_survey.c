@@ -5,6 +5,7 @@
 #include "common/config/topic_config.h"
 #include "controller/metadata/cordon.h"
 #include "controller/metadata/notes.h"
+#include "controller/metadata/safe_defaults.h"
 
 #define LOG_BYTES_MAX (INT64_C(1) << 44) /* a broker's word is cut to this, so that sums fit */
 
@@ -44,7 +45,8 @@ static void add_surveyed_topic(struct surveying *s, const struct image_topic *to
 {
     struct plan_partition common = {.topic = slice_make(topic->name, topic->name_size),
                                     .min_isr = image_min_isr_configured(s->image, topic),
-                                    .is_pinned = is_topic_pinned(topic)};
+                                    .is_pinned = is_topic_pinned(topic),
+                                    .grows = image_configs_get(&topic->configs, NOTE_GROWS) != NULL};
     map_put(&s->first_partitions, common.topic, &s->plan->partitions[s->plan->partition_count]);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *now = &topic->partitions[i];
@@ -53,7 +55,7 @@ static void add_surveyed_topic(struct surveying *s, const struct image_topic *to
         *partition = common;
         partition->index = i;
         partition->replica_count = now->replica_count - image_removing(reassignment).count;
-        partition->replicas = arena_calloc(s->arena, partition->replica_count, sizeof *partition->replicas);
+        partition->replicas = arena_calloc(s->arena, (size_t)max_i64(partition->replica_count, SAFE_REPLICAS), sizeof *partition->replicas);
         memcpy(partition->replicas, image_replicas(now).ids, partition->replica_count * sizeof *partition->replicas);
         partition->has_leader = now->leader != NO_LEADER;
         partition->is_in_sync = now->isr_count == now->replica_count;

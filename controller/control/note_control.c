@@ -21,13 +21,15 @@ void note_put_move(struct control *control, const struct image_topic *topic, int
                        value);
 }
 
-void note_pin_topic(struct control *control, struct slice topic_name)
+void note_put_topic(struct control *control, struct slice topic_name, const char *name, const char *value)
 {
     const struct image_topic *topic = image_topic_by_name(control->image, topic_name);
-    if (topic && image_configs_get(&topic->configs, NOTE_PINNED)) return;
-    const char *resource = (const char *)arena_printf(control->arena, "%.*s", SLICE_ARG(topic_name)).p;
-    records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, resource, NOTE_PINNED, NOTE_SET);
+    if (slice_equal_str(slice_str(topic ? image_configs_get(&topic->configs, name) : NULL), value)) return;
+    records_add_config(control->records, SKIFF__CONFIG_RESOURCE__CONFIG_RESOURCE_TOPIC, arena_text(control->arena, topic_name), name,
+                       value);
 }
+
+void note_pin_topic(struct control *control, struct slice topic_name) { note_put_topic(control, topic_name, NOTE_PINNED, NOTE_SET); }
 
 struct told_failure {
     const struct told_replicas *offline;

@@ -69,6 +69,9 @@ static struct refusal reassign_one(struct control *control, bool may_change_fact
     /* An operator has decided: the controller neither cancels this reassignment nor balances the topic from now on. */
     note_put_move(control, topic, asked->partition_index, NULL);
     note_pin_topic(control, name);
+    const struct image_reassignment *before = image_reassignment_get(control->image, topic->id, asked->partition_index);
+    if (target.count != topic->partitions[asked->partition_index].replica_count - image_removing(before).count)
+        note_put_topic(control, name, NOTE_GROWS, NULL); /* that is a choice of the factor, or the end of its growth */
     return NOT_REFUSED;
 }
 

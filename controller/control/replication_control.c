@@ -278,14 +278,14 @@ static void apply_min_isr(struct control *control, const struct image_topic *top
         if (partition->elr_count == 0 && !image_reassignment_get(control->image, topic->id, i)) continue;
         struct partition_edit edit;
         partition_edit_begin(&edit, control, topic, i);
-        edit.min_isr = min_isr;
+        edit.min_isr = min_isr > 0 ? min_isr : image_min_isr_unset(topic);
         partition_edit_commit(&edit, control->records);
     }
 }
 
 void replication_min_isr_changes(struct control *control, const struct image_topic *topic, int32_t min_isr)
 {
-    ASSERT(min_isr >= 1);
+    ASSERT(min_isr >= 0);
     if (topic) {
         apply_min_isr(control, topic, min_isr);
         return;

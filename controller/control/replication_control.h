@@ -46,7 +46,8 @@ struct stuck_leaderships replication_replace_stuck_leader(struct control *contro
 /* Elects leaders where that has become possible, and with `preferred_too` gives leaderships back to the preferred replicas. Changes at most
  * `count_max` partitions, and returns how many. */
 uint32_t replication_balance(struct control *control, bool preferred_too, uint32_t count_max);
-/* Adapts the partitions of `topic` (NULL: of all topics) to a change of min.insync.replicas that is in the same batch (P-ISR). */
+/* Adapts the partitions of `topic` (NULL: of all topics) to a change of min.insync.replicas that is in the same batch (P-ISR).
+ * With 0, it is not set any more. */
 void replication_min_isr_changes(struct control *control, const struct image_topic *topic, int32_t min_isr);
 /* Holds the elections that control->logs allows now, for the partitions of the request. */
 void replication_elect_reported(struct control *control, const Skiff__ReportLogsRequest *request);

@@ -15,6 +15,7 @@
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/links.h"
 #include "controller/metadata/quota.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/topic_rules.h"
 
 #include <ctype.h>
@@ -28,6 +29,7 @@ struct growth {
     uint32_t replica_count;
     int32_t min_isr;
     enum flush_rule flush_rule;
+    bool has_few_in_sync; /* out: some partition begins with fewer than SAFE_REPLICAS in sync */
 };
 
 /* ---- names ----------------------------------------------------------------------------------------------------------- */
@@ -141,7 +143,7 @@ static enum flush_rule flush_rule_of_new_topic(const struct create_topics_reques
     return FLUSH_BY_NODE;
 }
 
-static void add_partition(const struct growth *growth, int32_t partition, struct node_ids replicas)
+static void add_partition(struct growth *growth, int32_t partition, struct node_ids replicas)
 {
     struct partition_state state;
     assignment_first_state(growth->control->image, replicas, growth->min_isr, &state);
@@ -149,10 +151,11 @@ static void add_partition(const struct growth *growth, int32_t partition, struct
     for (uint32_t i = state.isr_count; i-- > 0;)
         if (!reach_is_silent(growth->control->reach, state.isr[i])) state.leader = state.isr[i];
     state.flush_rule = growth->flush_rule;
+    growth->has_few_in_sync |= state.isr_count < SAFE_REPLICAS;
     records_add_partition(growth->control->records, growth->topic_id, partition, replicas, &state);
 }
 
-static void place_topic(const struct growth *growth)
+static void place_topic(struct growth *growth)
 {
     int32_t *replicas = mem_calloc((size_t)growth->count * growth->replica_count, sizeof *replicas);
     placement_assign(growth->placement, (uint32_t)growth->count, growth->replica_count, replicas);
@@ -200,11 +203,24 @@ static struct refusal create_automatically(struct growth *growth, const struct c
     if (topic->num_partitions < -1 || topic->num_partitions == 0)
         return REFUSE(control, INVALID_PARTITIONS, "Number of partitions was set to an invalid non-positive value.");
     growth->count = topic->num_partitions == -1 ? control->settings->default_partitions : topic->num_partitions;
-    growth->replica_count =
-        (uint32_t)(topic->replication_factor == -1 ? control->settings->default_replication_factor : topic->replication_factor);
+    int32_t chosen = topic->replication_factor == -1 ? control->settings->default_replication_factor : topic->replication_factor;
+    growth->replica_count = chosen > 0 ? (uint32_t)chosen : safe_replication_factor(control->image);
     struct refusal refusal = assignment_check_automatic(control, growth->replica_count);
-    if (!is_refused(refusal)) place_topic(growth);
-    return refusal;
+    if (is_refused(refusal)) return refusal;
+    place_topic(growth);
+    if (chosen == 0 && growth->replica_count < SAFE_REPLICAS && safe_defaults_apply(control->image))
+        note_put_topic(control, topic->name, NOTE_GROWS, NOTE_SET);
+    return NOT_REFUSED;
+}
+
+/* min_isr_control.h would do the same a moment later, but the first records need it, too. */
+static void note_replicated_topic(const struct growth *growth, const struct create_topics_request_topics *topic)
+{
+    const struct image *image = growth->control->image;
+    bool is_set = image_configs_get(image_broker_configs(image, NO_BROKER), "min.insync.replicas") != NULL;
+    for (int32_t i = 0; i < topic->configs_count; i++) is_set |= slice_equal_str(topic->configs[i].name, "min.insync.replicas");
+    if (!is_set && !growth->has_few_in_sync && safe_defaults_apply(image))
+        note_put_topic(growth->control, topic->name, NOTE_REPLICATED, NOTE_SET);
 }
 
 static void add_configs(struct control *control, const struct create_topics_request_topics *topic)
@@ -236,12 +252,15 @@ struct creation {
 };
 
 /* KIP-525: the answer has all settings of the topic, also those that the request does not name. */
-static void describe_new_topic(const struct creation *creation, const struct create_topics_request_topics *topic,
-                               struct create_topics_response_topics *result)
+static void describe_new_topic(const struct creation *creation, const struct growth *growth,
+                               const struct create_topics_request_topics *topic, struct create_topics_response_topics *result)
 {
     struct control *control = creation->control;
     struct topic_default values[TOPIC_CONFIG_COUNT];
     memcpy(values, creation->defaults, sizeof values);
+    if (values[TOPIC_CONFIG_MIN_INSYNC_REPLICAS].source != CONFIG_SOURCE_BROKER_DEFAULT)
+        values[TOPIC_CONFIG_MIN_INSYNC_REPLICAS] =
+            (struct topic_default){arena_printf(control->arena, "%d", growth->has_few_in_sync ? 1 : SAFE_MIN_ISR), CONFIG_SOURCE_DEFAULT};
     for (int32_t c = 0; c < topic->configs_count; c++) {
         const struct setting *setting = setting_find(topic_config_table, TOPIC_CONFIG_COUNT, topic->configs[c].name);
         values[setting - topic_config_table] =
@@ -280,6 +299,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
     if (control->settings->ignores_case)
         map_put(&creation->taken, metric_name(control, topic->name), arena_text(control->arena, topic->name));
     add_configs(control, topic);
+    note_replicated_topic(&growth, topic);
     if (topic->assignments_count) note_pin_topic(control, topic->name);
     result->topic_id = growth.topic_id;
     if (!access_would_allow(control->access, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->name)) {
@@ -288,7 +308,7 @@ static struct refusal create_one(struct creation *creation, const struct create_
     }
     result->num_partitions = growth.count;
     result->replication_factor = (int16_t)growth.replica_count;
-    describe_new_topic(creation, topic, result);
+    describe_new_topic(creation, &growth, topic, result);
     return NOT_REFUSED;
 }
 
@@ -392,7 +412,7 @@ static struct refusal delete_one_topic(const struct deletion *deletion, const st
     if (is_by_id == uuid_is_zero(asked->topic_id))
         return REFUSE(control, INVALID_REQUEST,
                       is_by_id ? "Neither topic name nor id were specified." : "You may not specify both topic name and topic id.");
-    if (!control->settings->is_topic_deletion_enabled) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
+    if (!deletion_is_enabled(control)) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
     if (is_by_id && is_topic_repeated(&deletion->ids, MAP_KEY(&asked->topic_id)))
         return REFUSE(control, INVALID_REQUEST, "Duplicate topic id.");
     struct refusal refusal = is_by_id ? NOT_REFUSED : check_once(control, &deletion->names, asked->name);
@@ -411,6 +431,9 @@ static struct refusal delete_one_topic(const struct deletion *deletion, const st
     result->topic_id = topic->id;
     if (!is_by_id && map_get(&deletion->ids, MAP_KEY(&topic->id)))
         return REFUSE(control, INVALID_REQUEST, "The provided topic name maps to an ID that was already supplied.");
+    if (topic_is_protected(control->image, control->settings->file, name))
+        return REFUSE(control, POLICY_VIOLATION, "%s holds the cluster's own state, which would be lost. " TOPIC_PROTECTED_ADVICE,
+                      topic->name);
     refusal = count_partitions(control, topic->partition_count);
     if (is_refused(refusal)) return refusal;
     deletion_begin(control, topic);

@@ -1,5 +1,7 @@
 #include "controller/control/topic_defaults.h"
 
+#include "controller/metadata/cluster_settings.h"
+
 /* An older version may have stored a value that is not allowed. It does not count (broker/cluster/dynamic_config.h). */
 static const char *stored(const struct image *image, int32_t broker_id, enum config_key key)
 {
@@ -16,7 +18,7 @@ struct topic_default topic_default_find(const struct control *control, enum topi
         if (own) return (struct topic_default){slice_str(own), CONFIG_SOURCE_BROKER};
         const char *of_all = stored(control->image, NO_BROKER, broker_key), *name = NULL;
         if (of_all) return (struct topic_default){slice_str(of_all), CONFIG_SOURCE_BROKER_DEFAULT};
-        struct slice of_file = file ? topic_config_of_file(file, key, control->arena, &name) : SLICE_NULL;
+        struct slice of_file = cluster_topic_default(control->image, file, key, control->arena, &name);
         if (!slice_is_null(of_file)) return (struct topic_default){of_file, CONFIG_SOURCE_STATIC};
     }
     return (struct topic_default){slice_str(topic_config_table[key].default_text), CONFIG_SOURCE_DEFAULT};

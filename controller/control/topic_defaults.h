@@ -1,5 +1,5 @@
-/* The settings of a topic that has none of its own: the dynamic ones of the brokers, else those in the file of the controller that decides,
- * else Kafka's defaults. No state. */
+/* The settings of a topic that has none of its own: the dynamic ones of the brokers, else the cluster's or those in the file of the
+ * controller that decides, else the defaults. No state. */
 #ifndef SKIFF_CONTROLLER_CONTROL_TOPIC_DEFAULTS_H
 #define SKIFF_CONTROLLER_CONTROL_TOPIC_DEFAULTS_H
 

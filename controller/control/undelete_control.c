@@ -1,14 +1,20 @@
 #include "controller/control/undelete_control.h"
 
 #include "common/checked.h"
+#include "common/config/topic_config.h"
 #include "common/mutant.h"
+#include "common/str.h"
 #include "controller/control/deletion_control.h"
 #include "controller/control/partition_edit.h"
 #include "controller/control/topic_control.h"
 #include "controller/metadata/deleted_records.h"
+#include "controller/metadata/links.h"
+#include "controller/metadata/notes.h"
 #include "controller/metadata/offline_notes.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/topic_rules.h"
 #include "proto/deleted_action.h"
+#include "proto/table_status.h"
 
 /* ---- the list ---- */
 
@@ -138,15 +144,34 @@ static struct refusal check_completeness(struct control *control, const struct i
 
 /* ---- undelete and purge ---- */
 
-static struct refusal check_undelete(struct control *control, const struct image_deleted_topic *deleted, bool is_unclean)
+/* Under another name, other ACLs decide who reads the records. Tables and links know a topic by its name. */
+static struct refusal check_other_name(struct control *control, const struct image_deleted_topic *deleted, struct slice name)
 {
-    if (!access_allows_topic_or_cluster(control->access, ACL_CREATE, slice_str(deleted->name)))
+    const struct image_configs *configs = &deleted->topic->configs;
+    const char *table_mode = image_configs_get(configs, topic_config_table[TOPIC_CONFIG_ICEBERG_MODE].name);
+    if (!safe_defaults_apply(control->image))
+        return REFUSE(control, UNSUPPORTED_VERSION, "Another name needs skiff.version %d: run `skiff cluster upgrade`.",
+                      SKIFF_LEVEL_SAFE_DEFAULTS);
+    if (!access_allows(control->access, ACL_READ, ACL_TOPIC, slice_str(deleted->name)))
+        return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "An undelete under another name also needs the Read permission on the topic.");
+    if (topic_is_written_by_brokers(name) || slice_equal_str(name, SCHEMAS_TOPIC))
+        return REFUSE(control, INVALID_TOPIC_EXCEPTION, "The name %.*s belongs to the cluster.", SLICE_ARG(name));
+    if (image_configs_get(configs, NOTE_LINKED) || (table_mode && table_mode_parse(str_trim(slice_str(table_mode))) != TABLE_OFF))
+        return REFUSE(control, POLICY_VIOLATION,
+                      "A topic with a link or a table needs its own name. Delete the newer topic, undelete this one by its id, and then "
+                      "undelete the newer one under another name.");
+    return topic_check_name(control->arena, name);
+}
+
+static struct refusal check_undelete(struct control *control, const struct image_deleted_topic *deleted, struct slice name, bool is_unclean)
+{
+    if (!access_allows_topic_or_cluster(control->access, ACL_CREATE, name))
         return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "An undelete needs the Create and Delete permissions on the topic.");
-    struct refusal refusal = topic_check_name_is_free(control, slice_str(deleted->name));
+    struct refusal refusal = slice_equal_str(name, deleted->name) ? NOT_REFUSED : check_other_name(control, deleted, name);
+    if (is_refused(refusal)) return refusal;
+    refusal = topic_check_name_is_free(control, name);
     if (is_refused(refusal))
-        refusal.message = arena_printf(control->arena,
-                                       "%.*s An undelete never replaces a newer topic. Stop the clients that would create it again, delete "
-                                       "it, and undelete the older one by its id.",
+        refusal.message = arena_printf(control->arena, "%.*s To keep the records of both topics, give this one a free name with --as NAME.",
                                        SLICE_ARG(refusal.message));
     if (!is_refused(refusal) && !is_unclean) refusal = check_completeness(control, deleted);
     for (int32_t i = 0; !is_refused(refusal) && i < deleted->topic->partition_count; i++)
@@ -160,9 +185,10 @@ static bool must_compare_logs(const struct image_partition *partition)
     return partition->elr_count > 1 && !MUTANT("undelete_takes_first_of_elr");
 }
 
-static void undelete_kept_topic(struct control *control, const struct image_deleted_topic *deleted)
+static void undelete_kept_topic(struct control *control, const struct image_deleted_topic *deleted, struct slice name)
 {
-    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE, deleted->topic->id, NULL);
+    struct image_deleted_topic renamed = {.name = slice_equal_str(name, deleted->name) ? NULL : arena_text(control->arena, name)};
+    records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE, deleted->topic->id, &renamed);
     for (int32_t i = 0; i < deleted->topic->partition_count; i++) {
         struct partition_edit edit;
         if (must_compare_logs(&deleted->topic->partitions[i]) || !find_undeleted_leader(&edit, control, deleted, i)) continue;
@@ -187,17 +213,20 @@ static struct refusal change_deleted_topic(struct control *control, const struct
     if (!access_allows_topic_or_cluster(control->access, ACL_DELETE, slice_str(deleted->name)))
         return REFUSE(control, TOPIC_AUTHORIZATION_FAILED, "This needs the Delete permission on the topic.");
     if (request->skiff_action == DELETED_PURGE) {
-        if (!control->settings->is_topic_deletion_enabled) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
+        if (!deletion_is_enabled(control)) return REFUSE(control, TOPIC_DELETION_DISABLED, "Topic deletion is disabled.");
         records_add_deleted_topic(control->records, SKIFF__DELETION_STEP__DELETION_STEP_PURGE, deleted->topic->id, NULL);
         *change = arena_printf(control->arena, "purged deleted topic %s", deleted->name);
         return NOT_REFUSED;
     }
-    struct refusal refusal = check_undelete(control, deleted, request->skiff_action == DELETED_UNDELETE_UNCLEAN);
+    struct slice name = slice_is_null(request->skiff_new_name) ? slice_str(deleted->name) : request->skiff_new_name;
+    struct refusal refusal = check_undelete(control, deleted, name, request->skiff_action == DELETED_UNDELETE_UNCLEAN);
     if (is_refused(refusal)) return refusal;
-    undelete_kept_topic(control, deleted);
+    undelete_kept_topic(control, deleted, name);
     response->skiff_topics = arena_alloc(control->arena, sizeof *response->skiff_topics);
     response->skiff_topics[response->skiff_topics_count++] = describe_deleted(control, deleted);
+    response->skiff_topics->name = name;
     *change = arena_printf(control->arena, "undeleted topic %s", deleted->name);
+    if (!slice_equal_str(name, deleted->name)) *change = arena_printf(control->arena, "%.*s as %.*s", SLICE_ARG(*change), SLICE_ARG(name));
     return NOT_REFUSED;
 }
 

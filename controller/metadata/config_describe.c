@@ -8,8 +8,10 @@
 #include "common/config/topic_config.h"
 #include "common/limits.h"
 #include "common/str.h"
+#include "controller/metadata/cluster_settings.h"
 #include "controller/metadata/config_resource.h"
 #include "controller/metadata/links.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/metadata/topic_rules.h"
 
 #define SYNONYMS_MAX 5
@@ -51,26 +53,35 @@ static void topic_chain(struct chain *chain, const struct asked_node *node, cons
     chain_add_stored(chain, node, of_broker, image_configs_get(own, of_broker->name), CONFIG_SOURCE_BROKER);
     chain_add_stored(chain, node, of_broker, image_configs_get(defaults, of_broker->name), CONFIG_SOURCE_BROKER_DEFAULT);
     const char *name = NULL;
-    struct slice of_file = topic_config_of_file(node->file, key, node->arena, &name);
+    if (key == TOPIC_CONFIG_MIN_INSYNC_REPLICAS && !image_configs_get(defaults, of_broker->name)) {
+        chain_add(chain, of_broker->name, arena_printf(node->arena, "%d", image_min_isr_unset(topic)), CONFIG_SOURCE_DEFAULT);
+        return;
+    }
+    struct slice of_file = cluster_topic_default(node->image, node->file, key, node->arena, &name);
+    const char *usual = key == TOPIC_CONFIG_RETENTION_BY_ARRIVAL ? setting_default_text(node->image, broker_key) : setting->default_text;
     /* Kafka calls a value the default if the file has it in another unit, as with log.retention.hours. Its tools then do not list it. */
     bool is_converted = !slice_is_null(of_file) && strcmp(name, of_broker->name) != 0;
     if (!slice_is_null(of_file) && !is_converted) chain_add(chain, name, of_file, CONFIG_SOURCE_STATIC);
-    chain_add(chain, of_broker->name, is_converted ? of_file : slice_str(setting->default_text), CONFIG_SOURCE_DEFAULT);
+    chain_add(chain, of_broker->name, is_converted ? of_file : slice_str(usual), CONFIG_SOURCE_DEFAULT);
 }
 
 static void broker_chain(struct chain *chain, const struct asked_node *node, const struct setting *setting)
 {
-    const struct config_value *value = &node->file->values[setting - config_table];
+    enum config_key key = (enum config_key)(setting - config_table);
+    const struct config_value *value = &node->file->values[key];
     const char *common = image_configs_get(image_broker_configs(node->image, NO_BROKER), setting->name);
     /* The cluster has stored the policy that it was founded with, but each node runs that of its file. */
     if (setting == &config_table[CONFIG_LOG_FLUSH_POLICY] && !slice_equal_str(value->text, common)) common = NULL;
     int32_t id = node->id;
     chain_add_stored(chain, node, setting, image_configs_get(image_broker_configs(node->image, id), setting->name), CONFIG_SOURCE_BROKER);
     chain_add_stored(chain, node, setting, common, CONFIG_SOURCE_BROKER_DEFAULT);
-    if (value->is_set) chain_add(chain, setting->name, unless_provided(value, value->text), CONFIG_SOURCE_STATIC);
+    if (cluster_overrules_file(node->image, node->file, key, node->arena))
+        chain_add_stored(chain, node, setting, cluster_setting_text(node->image, NULL, key), CONFIG_SOURCE_STATIC);
+    else if (value->is_set)
+        chain_add(chain, setting->name, unless_provided(value, value->text), CONFIG_SOURCE_STATIC);
     bool is_told_when_set = dynamic_config_is_hidden(setting);
     bool is_chosen_at_start = setting == &config_table[CONFIG_NUM_SHARDS] && !value->is_set;
-    struct slice default_text = is_chosen_at_start ? value->text : slice_str(setting->default_text);
+    struct slice default_text = is_chosen_at_start ? value->text : slice_str(setting_default_text(node->image, key));
     if (!slice_is_null(default_text) && !is_told_when_set) chain_add(chain, setting->name, default_text, CONFIG_SOURCE_DEFAULT);
 }
 
@@ -87,6 +98,9 @@ static void group_default_chain(struct chain *chain, const struct asked_node *no
     enum config_key broker_key = group_config_broker_key(key);
     if (broker_key == CONFIG_COUNT)
         chain_add(chain, group_config_table[key].name, slice_str(group_config_table[key].default_text), CONFIG_SOURCE_DEFAULT);
+    else if (key == GROUP_CONFIG_SHARE_ISOLATION_LEVEL) /* Kafka's tools know no setting of the broker for it */
+        chain_add(chain, group_config_table[key].name, slice_str(setting_text_in_force(node->image, node->file, broker_key)),
+                  CONFIG_SOURCE_DEFAULT);
     else
         broker_chain(chain, node, &config_table[broker_key]);
 }
@@ -141,12 +155,15 @@ static void describe_config_topic(const struct asked_node *node, const struct de
         struct chain chain = {.count = 0};
         if (!is_config_wanted(resource, &topic_config_table[i])) continue;
         topic_chain(&chain, node, topic, (enum topic_config)i);
-        if (chain.count == 0 && topic_config_table[i].use == SETTING_INTERNAL) continue;
+        bool is_own = chain.count > 0 && chain.items[0].source == CONFIG_SOURCE_TOPIC;
+        bool is_named = chain.count > 0 && resource->configuration_keys_count > 0;
+        if (topic_config_table[i].use == SETTING_INTERNAL && !is_own && !is_named) continue;
         /* MirrorMaker copies no read-only setting. Kafka would refuse a topic with one of these, and a copy must not become expendable. */
         const struct setting *setting = &topic_config_table[i];
         describe_one_config(node, request, setting, &chain,
-                            i == TOPIC_CONFIG_DISK_PRIORITY || i == TOPIC_CONFIG_FLUSH_POLICY || topic_config_is_of_delays(setting) ||
-                                topic_config_is_of_schemas(setting) || topic_config_is_of_tables(setting),
+                            i == TOPIC_CONFIG_DISK_PRIORITY || i == TOPIC_CONFIG_FLUSH_POLICY || i == TOPIC_CONFIG_RETENTION_BY_ARRIVAL ||
+                                topic_config_is_of_delays(setting) || topic_config_is_of_schemas(setting) ||
+                                topic_config_is_of_tables(setting),
                             out);
     }
 }
@@ -418,7 +435,7 @@ void config_describe_findings(const struct config *file, const struct image *ima
     struct config_finding overruled = config_review_min_insync(file, image, arena);
     struct config_finding links = review_link_limits(file, image, arena);
     links.next = overruled.text ? &overruled : file->findings;
-    const struct config_finding *first = links.text ? &links : links.next;
+    const struct config_finding *first = cluster_settings_review(image, file, arena, links.text ? &links : links.next);
     size_t count = 0;
     for (const struct config_finding *each = first; each; each = each->next) count++;
     response->skiff_findings = arena_calloc(arena, count, sizeof *response->skiff_findings);

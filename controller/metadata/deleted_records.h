@@ -5,7 +5,7 @@
 #include "controller/metadata/image_deleted.h"
 #include "controller/metadata/records.h"
 
-/* `deleted` is NULL for UNDELETE and PURGE. Its name is NULL except in a snapshot. */
+/* `deleted` is NULL for PURGE. Its name is NULL, except in a snapshot and for an UNDELETE under another name. */
 void records_add_deleted_topic(struct records *records, Skiff__DeletionStep step, struct uuid topic_id,
                                const struct image_deleted_topic *deleted);
 void records_add_deletion_clock(struct records *records, int64_t elapsed_ms);

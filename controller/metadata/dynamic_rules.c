@@ -54,6 +54,7 @@ static const enum config_key keys[] = {
 static const enum config_key cluster_keys[] = {
     CONFIG_MIN_INSYNC_REPLICAS,
     CONFIG_UNCLEAN_LEADER_ELECTION_ENABLE,
+    CONFIG_DELETE_INTERNAL_TOPIC_ENABLE,
     CONFIG_BALANCER_ENABLE,
     CONFIG_BALANCER_DELAY_MS,
     CONFIG_BALANCER_BYTES_PER_SECOND,

@@ -6,7 +6,7 @@
 
 /* The levels of skiff.version at which this build serves. A cluster below them raises itself (controller/node/controller_upgrade.c). */
 #define SKIFF_LEVEL_MIN 9
-#define SKIFF_LEVEL_MAX 9
+#define SKIFF_LEVEL_MAX 10
 
 /* Names for image_feature_level(). The last four can be lowered at any time. */
 #define FEATURE_METADATA    "metadata.version"

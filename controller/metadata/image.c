@@ -6,6 +6,8 @@
 #include "common/str.h"
 #include "common/writer.h"
 #include "controller/metadata/image_edit.h"
+#include "controller/metadata/notes.h"
+#include "controller/metadata/safe_defaults.h"
 #include "gen/metadata.pb-c.h"
 #include "proto/pb.h"
 
@@ -212,8 +214,14 @@ int32_t image_min_isr_configured(const struct image *image, const struct image_t
 {
     const char *text = image_topic_config(image, topic, "min.insync.replicas", "min.insync.replicas");
     int64_t value = 1;
-    if (text && (!str_parse_i64(slice_str(text), &value) || value < 1)) value = 1;
+    if (!text) return image_min_isr_unset(topic);
+    if (!str_parse_i64(slice_str(text), &value) || value < 1) value = 1;
     return value < INT32_MAX ? (int32_t)value : INT32_MAX;
+}
+
+int32_t image_min_isr_unset(const struct image_topic *topic)
+{
+    return image_configs_get(&topic->configs, NOTE_REPLICATED) ? SAFE_MIN_ISR : 1;
 }
 
 int32_t image_min_isr(const struct image *image, const struct image_topic *topic, const struct image_partition *partition)

@@ -16,7 +16,8 @@
 #include "controller/metadata/acl.h"
 #include "proto/partition_ids.h"
 
-#define SCHEMAS_TOPIC "_schemas" /* of the schema registry */
+#define SCHEMAS_TOPIC     "_schemas"         /* of the schema registry */
+#define DEAD_LETTER_TOPIC "dlq.share-groups" /* for the share groups that have none of their own */
 
 #define NO_LEADER    (-1)
 #define NO_BROKER    (-1)
@@ -263,6 +264,8 @@ uint32_t image_feature_level(const struct image *image, const char *name);
 int32_t image_min_isr(const struct image *image, const struct image_topic *topic, const struct image_partition *partition);
 /* min.insync.replicas of the topic, even if a partition has fewer replicas. */
 int32_t image_min_isr_configured(const struct image *image, const struct image_topic *topic);
+/* The same if neither the topic nor the cluster has the setting. */
+int32_t image_min_isr_unset(const struct image_topic *topic);
 /* Hash of the whole replicated state: equal images have equal hashes. O(size). */
 uint64_t image_hash(const struct image *image);
 /* Asserts the invariant P-ISR (tests/INVARIANTS.md) and that the whole image is consistent. O(size). */

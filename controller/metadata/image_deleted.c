@@ -171,10 +171,12 @@ static const char *keep_deleted_topic(struct image *image, struct image_delta *d
     return NULL;
 }
 
-static const char *undelete_in_image(struct image *image, struct image_delta *delta, struct image_deleted_topic *deleted)
+static const char *undelete_in_image(struct image *image, struct image_delta *delta, struct image_deleted_topic *deleted,
+                                     const char *new_name)
 {
-    if (image_topic_by_name(image, slice_str(deleted->name))) return "an undelete of a topic whose name is taken";
-    struct image_topic *topic = image_add_topic(image, deleted->topic->id, slice_str(deleted->name));
+    struct slice name = slice_str(*new_name ? new_name : deleted->name);
+    if (name.n > TOPIC_NAME_MAX || image_topic_by_name(image, name)) return "an undelete of a topic whose name is taken or too long";
+    struct image_topic *topic = image_add_topic(image, deleted->topic->id, name);
     copy_topic_content(image, topic, deleted->topic);
     forget_deleted_topic(image, deleted);
     topic_list_add(&delta->topics_created, topic);
@@ -193,7 +195,7 @@ const char *replay_deleted_topic(struct image *image, struct image_delta *delta,
     if (record->step == SKIFF__DELETION_STEP__DELETION_STEP_KEEP)
         return keep_deleted_topic(image, delta, image_topic_by_id(image, id), record);
     if (!deleted) return "a change of an unknown deleted topic";
-    if (record->step == SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE) return undelete_in_image(image, delta, deleted);
+    if (record->step == SKIFF__DELETION_STEP__DELETION_STEP_UNDELETE) return undelete_in_image(image, delta, deleted, record->name);
     if (record->step == SKIFF__DELETION_STEP__DELETION_STEP_UPDATE) {
         update_deleted_topic(deleted, record);
         return NULL;

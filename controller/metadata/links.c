@@ -191,7 +191,8 @@ bool link_patterns_match(char *const *patterns, size_t count, struct slice name)
 bool link_is_internal_topic(struct slice name)
 {
     static const char internal[] = "__consumer_offsets,__transaction_state,__share_group_state,__remote_log_metadata,__cluster_metadata";
-    return str_list_has(slice_str(internal), name);
+    /* A copy is read-only, and the share groups here must write their own dead letters. */
+    return str_list_has(slice_str(internal), name) || slice_equal_str(name, DEAD_LETTER_TOPIC);
 }
 
 bool link_selects_topic(const Skiff__Link *link, struct slice name)

@@ -16,6 +16,9 @@
 
 #define NOTE_KEEPS_DELETED NOTE_PREFIX "keeps.deleted" /* it keeps deleted topics for an hour, unless a delay is set */
 #define NOTE_ROLLBACK      NOTE_PREFIX "rollback"      /* the last `skiff recover` ended a rollback (salvage.h) */
+#define NOTE_SETTINGS      NOTE_PREFIX "settings"      /* it has stored those of cluster_settings.h, under names that begin like this */
+#define NOTE_HAS_REGISTRY  NOTE_PREFIX "registry"      /* a broker has served the schema registry, so SCHEMAS_TOPIC is the cluster's own */
+#define NOTE_SCHEMA_IDS    NOTE_PREFIX "schema.ids"    /* new schema ids are above this, because an earlier SCHEMAS_TOPIC was deleted */
 /* -- of a broker -- */
 #define NOTE_SHARE_DUE NOTE_PREFIX "share.due" /* the balancer has yet to give it its share */
 #define NOTE_CORDONED  NOTE_PREFIX "cordoned"  /* all its log directories are cordoned */
@@ -23,11 +26,14 @@
 #define NOTE_REMOVED   NOTE_PREFIX "removed"   /* it was drained and removed; the id of its first log directory */
 /* -- of a topic -- */
 #define NOTE_PINNED       NOTE_PREFIX "pinned"    /* an operator has chosen brokers for it */
+#define NOTE_GROWS        NOTE_PREFIX "grows"     /* nobody has chosen its replication factor (safe_defaults.h) */
+#define NOTE_REPLICATED   NOTE_PREFIX "replicated" /* controller/control/min_isr_control.h */
 #define NOTE_OFFLINE      NOTE_PREFIX "offline."  /* offline_notes.h */
 #define NOTE_OLD_COPY     NOTE_PREFIX "old.copy." /* followed by a broker (link_old_copies.h) */
 #define NOTE_MOVE         NOTE_PREFIX "moving."   /* followed by a partition that the controller moves, and why: */
 #define NOTE_MOVE_BALANCE "balance"
 #define NOTE_MOVE_DRAIN   "drain"
+#define NOTE_MOVE_GROW    "grow"
 #define NOTE_MOVE_RUSH    "rush" /* a drain without the throttle, because producers wait for it (move_plan.h) */
 
 bool note_is_name(const char *name);

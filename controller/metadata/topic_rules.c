@@ -1,6 +1,9 @@
 #include "controller/metadata/topic_rules.h"
 
+#include "common/config/topic_config.h"
 #include "common/limits.h"
+#include "controller/metadata/notes.h"
+#include "controller/metadata/safe_defaults.h"
 
 #define REFUSE_NAME(arena, ...) ((struct refusal){KAFKA_INVALID_TOPIC_EXCEPTION, arena_explain(arena, __VA_ARGS__)})
 
@@ -39,4 +42,10 @@ enum flush_rule topic_flush_rule(struct slice policy)
 {
     if (slice_equal_str(policy, "os")) return FLUSH_OS;
     return slice_equal_str(policy, "fsync") ? FLUSH_FSYNC : FLUSH_BY_NODE;
+}
+
+bool topic_is_protected(const struct image *image, const struct config *file, struct slice name)
+{
+    bool is_of_registry = slice_equal_str(name, SCHEMAS_TOPIC) && note_of_broker(image, NO_BROKER, NOTE_HAS_REGISTRY);
+    return (is_of_registry || topic_is_of_coordinators(name)) && !setting_number_in_force(image, file, CONFIG_DELETE_INTERNAL_TOPIC_ENABLE);
 }

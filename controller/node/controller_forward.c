@@ -9,6 +9,7 @@
 #include "controller/control/quota_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/topic_control.h"
+#include "controller/metadata/features.h"
 #include "controller/node/change_text.h"
 #include "controller/node/controller_internal.h"
 #include "proto/api.h"
@@ -363,6 +364,7 @@ static void decide_update_features(struct operation *operation)
     struct update_features_response response;
     codec_set_defaults(KMSG_UPDATE_FEATURES_RESPONSE, &response);
     const struct update_features_request *request = forwarded->kafka;
+    control.controllers = voters_lowest_level(operation->controller, SKIFF_LEVEL_MIN);
     feature_update(&control, (int16_t)forwarded->request->api_version, request, &response);
     operation->change = change_features(&operation->arena, request);
     forward_answer(operation, &response);

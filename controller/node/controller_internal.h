@@ -14,6 +14,7 @@
  *   controller_watch.c      which brokers are cut off
  *   controller_demotion.c   brokers that their neighbours report as unhealthy
  *   controller_mover.c      drains, the balancer, cordons
+ *   controller_settings.c   the settings that the cluster takes from its brokers' files
  *   controller_deleted.c    deleted topics that are kept: their clock, undelete, reports of brokers
  *   controller_audit.c      audit lines for changes that no client has asked for
  *   controller_recall.c     the metadata as this node last knew it, until it has caught up
@@ -127,6 +128,8 @@ struct controller_node {
     struct news *news;
     struct demoter *demoter;             /* NULL outside the office */
     struct mover *mover;                 /* NULL outside the office */
+    struct file_reports *file_reports;   /* NULL outside the office */
+    struct env_timer settings_timer;
     struct deletion_clock *deletions;    /* NULL outside the office */
     struct voter_request *voter_request; /* the one under way, or NULL */
     struct env_timer voter_timer;
@@ -224,6 +227,7 @@ void voters_on_remove(struct operation *operation, const void *message);
 void voters_on_update(struct operation *operation, const void *message);
 void voters_on_timer(struct env_timer *timer, int64_t now_us);
 void voters_end_office(struct controller_node *node);
+struct controllers_level voters_lowest_level(const struct controller_node *node, uint32_t level_if_unheard);
 
 /* controller_tools.c */
 void controller_on_tool_request(struct controller_node *node, struct request *request);
@@ -252,6 +256,7 @@ void sessions_on_timer(struct env_timer *timer, int64_t now_us);
 /* Something has changed, so leaders may have to move. */
 void sessions_balance_soon(struct controller_node *node, int64_t now_us);
 void sessions_on_balance(struct env_timer *timer, int64_t now_us);
+void sessions_on_settings(struct env_timer *timer, int64_t now_us);
 
 /* Takes leaderships from replicas that cannot take records now, at once (replication_set_aside()). */
 void sessions_set_aside(struct controller_node *node);
@@ -292,6 +297,15 @@ void mover_end_office(struct controller_node *node);
 void mover_on_committed(struct controller_node *node, int64_t now_us);
 /* Notes whether the broker has cordoned all its log directories. */
 void mover_on_heartbeat(struct controller_node *node, const struct image_broker *broker, const Skiff__BrokerHeartbeatRequest *heartbeat);
+
+/* controller_settings.c */
+void file_reports_begin(struct controller_node *node, int64_t now_us);
+void file_reports_end(struct controller_node *node);
+/* Adds the records that store what the brokers agree on, and returns those settings as text. */
+struct slice file_reports_decide(struct controller_node *node, struct control *control);
+/* The delta has the changes of a committed batch. */
+void file_reports_on_committed(struct controller_node *node, int64_t now_us);
+void file_reports_on_heartbeat(struct controller_node *node, const Skiff__BrokerHeartbeatRequest *heartbeat, int64_t now_us);
 
 /* controller_deleted.c */
 extern const struct operation_kind REPORT_DELETED;

@@ -106,6 +106,7 @@ static void on_controller_committed(void *user, int64_t index, int64_t term, str
     sessions_on_committed(node);
     demoter_on_committed(node);
     mover_on_committed(node, now_us);
+    file_reports_on_committed(node, now_us);
     deletions_on_committed(node, now_us);
     news_on_committed(node, now_us);
     if (!bytes) own_change_of_voters(node);
@@ -149,6 +150,8 @@ static void decide_bootstrap(struct operation *operation)
     struct control control = operation_control(operation);
     char text[UUID_TEXT_SIZE];
     uuid_text(node->cluster_id, text);
+    /* A controller that has not started yet must not cost the cluster its safe defaults. */
+    control.controllers = voters_lowest_level(node, SKIFF_LEVEL_MAX);
     const char *name = node->config.defaults.cluster_name;
     cluster_bootstrap(&control, name && uuid_equal(uuid_of_name(slice_str(name)), node->cluster_id) ? name : text, &node->config.defaults);
 }
@@ -165,6 +168,7 @@ static void take_controller_office(struct controller_node *node, int64_t now_us)
     watch_begin_office(node, now_us);
     demoter_begin_office(node, now_us);
     mover_begin_office(node, now_us);
+    file_reports_begin(node, now_us);
     deletions_begin_office(node, now_us);
     news_begin_office(node);
 }
@@ -178,6 +182,7 @@ static void leave_controller_office(struct controller_node *node)
     watch_end_office(node);
     demoter_end_office(node);
     mover_end_office(node);
+    file_reports_end(node);
     deletions_end_office(node);
     news_end_office(node);
 }
@@ -222,6 +227,7 @@ static void on_cluster(void *user, struct uuid cluster_id, struct uuid, int64_t)
 {
     struct controller_node *node = user;
     node->cluster_id = cluster_id;
+    if (node->config.on_cluster) node->config.on_cluster(node->config.user, cluster_id);
 }
 
 static void on_terms(void *user, const struct term_history *committed)
@@ -282,6 +288,7 @@ static void init_state(struct controller_node *node)
     list_init(&node->dials);
     env_timer_init(&node->session_timer, sessions_on_timer);
     env_timer_init(&node->balance_timer, sessions_on_balance);
+    env_timer_init(&node->settings_timer, sessions_on_settings);
     env_timer_init(&node->answer_timer, operations_on_answer_time);
     env_timer_init(&node->voter_timer, voters_on_timer);
     env_timer_init(&node->election_timer, on_election_overdue);
@@ -301,6 +308,7 @@ static void deinit_state(struct controller_node *node)
     sessions_end(node);
     demoter_end_office(node);
     mover_end_office(node);
+    file_reports_end(node);
     deletions_end_office(node);
     watch_destroy(node);
     news_destroy(node);

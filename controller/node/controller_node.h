@@ -41,6 +41,8 @@ struct controller_node_config {
     void (*on_failed)(void *user, const char *reason);
     /* controller_node_awaits_upgrade() has become false. Optional. */
     void (*on_upgraded)(void *user);
+    /* The node has learnt its cluster's id, from its disk or from the quorum. Optional. */
+    void (*on_cluster)(void *user, struct uuid cluster_id);
     void *user;
 };
 

@@ -266,6 +266,7 @@ static void on_request_heartbeat(struct operation *operation)
         sessions_on_offline(node, request);
         demoter_on_heartbeat(node, request, now_us);
         mover_on_heartbeat(node, broker, request);
+        file_reports_on_heartbeat(node, request, now_us);
         operations_on_applied(node, now_us);
     }
     enum heartbeat_wish wish = wish_of(node, request);

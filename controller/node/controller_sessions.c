@@ -1,12 +1,14 @@
 /* Finds out which brokers are alive, and fences the others. Gives leaderships back to preferred replicas, and internal topics more
- * replicas. */
+ * replicas. Stores the settings on which the brokers agree. */
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/mutant.h"
 #include "controller/control/demotion_control.h"
+#include "controller/control/min_isr_control.h"
 #include "controller/control/reassign_control.h"
 #include "controller/control/replication_control.h"
 #include "controller/control/upgrade_control.h"
+#include "controller/metadata/safe_defaults.h"
 #include "controller/node/controller_internal.h"
 
 #define DIAL_TIMEOUT_US  1000000
@@ -217,7 +219,7 @@ static void decide_balance(struct operation *operation)
     /* A partition can change only once in a batch, so the rest waits for the next operation. */
     replication_set_aside(&control, &operation->controller->heartbeats);
     if (records_is_empty(control.records)) demotion_move_partitions(&control);
-    if (!records_is_empty(control.records)) return;
+    if (!records_is_empty(control.records) || min_isr_follow_replicas(&control, BALANCE_BATCH) > 0) return;
     uint32_t moved = replication_balance(&control, node->config.rebalance_interval_ms > 0, BALANCE_BATCH);
     if (moved == 0) reassign_grow_internal_topics(&control, control.settings->internal_replicas, BALANCE_BATCH);
 }
@@ -386,4 +388,27 @@ void sessions_on_offline(struct controller_node *node, const Skiff__BrokerHeartb
     log_line(env_logger(node->env), LOG_WARN, "controller",
              "broker %d has a log directory that failed, with %u replicas: its log names it; restart the broker when the disk works again",
              id, now);
+}
+
+static void decide_settings(struct operation *operation)
+{
+    struct control control = operation_control(operation);
+    struct slice changes = file_reports_decide(operation->controller, &control);
+    operation->message = changes.n ? arena_text(&operation->arena, changes) : NULL;
+}
+
+static void settings_committed(struct operation *operation, int64_t)
+{
+    if (operation->message)
+        log_line(env_logger(operation->controller->env), LOG_INFO, "controller", "the cluster takes these from its brokers' settings: %s",
+                 (const char *)operation->message);
+}
+
+static const struct operation_kind AGREE = {"store the brokers' settings", operation_lock_all_brokers, decide_settings, settings_committed,
+                                            false};
+
+void sessions_on_settings(struct env_timer *timer, int64_t)
+{
+    struct controller_node *node = CONTAINER_OF(timer, struct controller_node, settings_timer);
+    if (safe_defaults_apply(&node->image)) operation_submit(operation_create(node, &AGREE, NULL, SIZE_MAX));
 }

@@ -1,4 +1,4 @@
-/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853) on the active controller.
+/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853) on the active controller, and the feature level that controllers support.
  *
  * These requests write no records. One of them at a time is looked at again and again: first until Raft begins the change, then until the
  * change is committed. As in Kafka, a second request meanwhile gets REQUEST_TIMED_OUT. */
@@ -40,6 +40,22 @@ static struct raft_peer_status *list_members(const struct controller_node *node,
     struct raft_peer_status *peers = mem_calloc(*count, sizeof *peers);
     (void)raft_node_peers_status(node->raft, peers, *count);
     return peers;
+}
+
+struct controllers_level voters_lowest_level(const struct controller_node *node, uint32_t level_if_unheard)
+{
+    struct controllers_level lowest = {.level = node->config.raft.level, .node_id = node->config.raft.node_id};
+    size_t count = 0;
+    struct raft_peer_status *peers = list_members(node, &count);
+    for (size_t i = 1; i < count; i++) {
+        const struct raft_card *card = raft_node_card(node->raft, peers[i].member);
+        bool is_broker = peers[i].is_broker_only || image_broker_get(&node->image, peers[i].member.id);
+        if (!card && is_broker) continue; /* its registration has its range */
+        uint32_t level = card ? card->level : level_if_unheard;
+        if (level < lowest.level) lowest = (struct controllers_level){level, peers[i].member.id};
+    }
+    mem_free(peers);
+    return lowest;
 }
 
 /* ---- which voters are wanted ----------------------------------------------------------------------------------------- */

@@ -76,10 +76,10 @@ make_top() {
   pack -C "$writable" --owner=1000 --mode=ug=rwX,o=rX -rf "$image/skiff.tar" \
     ./{etc/kafka,etc/confluent,home/appuser,mnt/shared,opt/{kafka,skiff}}
   # A new volume gets the permissions of the folder that it covers, and the container may have any user.
-  mkdir -p "$writable"/{var/lib/kafka/data,bitnami/kafka/data,mnt/handover,tmp/{kraft-combined,kafka}-logs}
+  mkdir -p "$writable"/{var/lib/{kafka/data,skiff-spare},bitnami/kafka/data,mnt/handover,tmp/{kraft-combined,kafka}-logs}
   pack -C "$writable" --mode=a=rwx,+t --no-recursion -rf "$image/skiff.tar" ./tmp
   pack -C "$writable" --owner=1000 --mode=a=rwx -rf "$image/skiff.tar" \
-    ./{var/lib/kafka,bitnami,mnt/handover,tmp/{kraft-combined,kafka}-logs}
+    ./{var/lib/{kafka,skiff-spare},bitnami,mnt/handover,tmp/{kraft-combined,kafka}-logs}
 }
 
 digest() { echo "sha256:$(sha256sum <"$image/$1" | cut -d' ' -f1)"; }
@@ -98,7 +98,7 @@ cat >"$image/config.json" <<END
     "Env": ["PATH=/usr/bin:/bin", "SKIFF_CONTAINER=1"],
     "Cmd": ["/opt/skiff/run"],
     "ExposedPorts": {"9092/tcp": {}},
-    "Volumes": {"/var/lib/kafka/data": {}},
+    "Volumes": {"/var/lib/kafka/data": {}, "/var/lib/skiff-spare": {}},
     "Labels": {
       "org.opencontainers.image.title": "Skiff",
       "org.opencontainers.image.description": "A broker that is compatible with Apache Kafka",

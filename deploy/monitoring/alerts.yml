@@ -160,6 +160,13 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in {{ $labels.topic }}."
           runbook: docs/operate/runbook.md#skiffgrouplag
 
+      - alert: SkiffDeadLetters
+        expr: sum by (job) (skiff_share_waiting_dead_letters) > 0 or sum by (job) (increase(skiff_share_records_total{event="dead_letter"}[60m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Share groups have given up on records, or cannot write their dead letters."
+          runbook: docs/operate/runbook.md#skiffdeadletters
+
       - alert: SkiffLinkBehind
         expr: max by (job, link) (skiff_link_stuck_partitions > 0 or skiff_link_problems > 0 or skiff_link_lag_seconds > 60 or skiff_link_offsets_age_seconds > 1200)
         for: 5m

@@ -7,6 +7,7 @@
 
 #define SHARE_HEADER_DELIVER_AT "deliver-at" /* milliseconds since 1970, in decimal digits */
 #define SHARE_HEADER_DELAY      "delay-ms"   /* after the record's timestamp */
+#define SHARE_OPENED_BYTES_MAX  (16u << 20)  /* share groups do not look into a record batch that expands further */
 
 struct delay_header {
     bool is_present, is_time;

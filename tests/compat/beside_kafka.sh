@@ -6,6 +6,7 @@
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"
+act_like_kafka
 
 kafka() { KAFKA_CLUSTER_DIR=$work/kafka "$root/tests/compat/kafka.sh" "$@"; }
 trap 'status=$?; kafka clean; (exit "$status"); leave' EXIT

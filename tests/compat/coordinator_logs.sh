@@ -2,6 +2,7 @@
 # Apache Kafka's DumpLogSegments decodes what our coordinators store for Kafka's Java clients: transactions of version 2, their offsets,
 # a group of the consumer protocol, and a streams group. `skiff dump-log` prints the same.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -2,6 +2,7 @@
 # The console, performance and dump tools beside Apache Kafka's, on the same cluster and files: stdout and exit status are equal.
 # docs/reference/kafka-differences.md lists the differences.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -2,6 +2,7 @@
 # `skiff consumer-groups` beside Apache Kafka's own kafka-consumer-groups, on one cluster: the same arguments set the same offsets, show
 # the same rows, refuse the same. On Apache Kafka: SKIFF_SERVER=tests/compat/kafka-node.sh tests/compat/java_group_tool.sh.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

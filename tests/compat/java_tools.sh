@@ -2,6 +2,7 @@
 # Apache Kafka's own tools, unmodified, against a cluster of three: they work, and print what they print on Kafka (the
 # expectations were checked there: SKIFF_SERVER=tests/compat/kafka-node.sh tests/compat/java_tools.sh).
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -18,6 +18,7 @@ start() { # N [arguments of local-cluster.sh]
   shift
   for a; do if [[ $a == --no-wait ]]; then ready=; else arguments+=("$a"); fi; done
   replicas=$((n < 3 ? n : 3))
+  ((n < 3)) || arguments=(--set default.replication.factor=3 --set min.insync.replicas=2 "${arguments[@]}")
   kafka_resolve
   rm -rf "$SKIFF_CLUSTER_DIR"
   "$cluster" start --nodes "$n" --port 0 --timeout 120 ${ready:+$ready} \

@@ -154,7 +154,7 @@ run_system() { # SYSTEM
   logs=$results/$1 scratch=$results/$1.scratch
   mkdir -p "$logs" "$scratch"
   link_java_programs
-  unset SKIFF_SERVER
+  export SKIFF_SERVER=$root/tests/compat/like-kafka.sh
   [[ $1 == skiff ]] || export SKIFF_SERVER=$root/tests/compat/kafka-node.sh
   for scenario in default noautocreate; do
     export SKIFF_CLUSTER_DIR=$results/$1.cluster.$scenario

@@ -2,6 +2,7 @@
 # Transactions at one partition. partition_txn.transcript has the answers and the .txnindex of Apache Kafka 4.3.1; with
 # SKIFF_SERVER=$PWD/tests/compat/kafka-node.sh this test checks that.
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 command -v python3 >/dev/null || skip_all "python3 is not installed"
 
 start_cluster 1 --timeout 300 --set transaction.state.log.replication.factor=1 --set transaction.state.log.min.isr=1 \

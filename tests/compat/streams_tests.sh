@@ -4,6 +4,7 @@
 #
 #   streams_tests.sh [CLASS-REGEX [METHOD-REGEX]]
 . "$(dirname "${BASH_SOURCE[0]}")/../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/java/fetch.sh"
 
 here=$root/tests/compat/streams-tests
@@ -23,7 +24,7 @@ racing_test=shouldRecycleStateFromStandbyTaskPromotedToActiveTaskAndNotRestore
 
 run_class() { # CLASS METHOD-REGEX
   local name=${1##*.}
-  SKIFF_SERVER=$skiff timeout -k 10 "$class_limit" java -Xmx1G -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$build/classes:$build/libs/*" \
+  with_server timeout -k 10 "$class_limit" java -Xmx1G -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$build/classes:$build/libs/*" \
     -Dcluster.script="$root/deploy/local-cluster.sh" -Dcluster.dir="$work/cluster" -Djava.io.tmpdir="$work" \
     -Dlog4j2.configurationFile="$here/log4j2.properties" RunTests "$1" "$2" 2>"$work/$name.log" </dev/null || not_ok "$name: see $work/$name.log"
 }

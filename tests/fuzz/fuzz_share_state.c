@@ -107,7 +107,7 @@ static void serve_fuzzed_state(const struct share_progress *stored, int32_t deli
     if (next >= 0 && next < INT64_MAX - 10)
         (void)share_window_acquire(&window, &rules, &(struct share_run){.first = next, .last = next + 9, .size = 1}, 1,
                                    &(struct share_wish){.member = 1, .records = 10}, &grant, 1);
-    share_window_release(&window, &rules, 1);
+    share_window_release(&window, &rules, 1, 0);
     if (window.has_unsaved) {
         struct share_progress save = share_window_begin_save(&window);
         ASSERT(share_progress_is_sound(&save));

@@ -144,7 +144,7 @@ static void play_ack(struct play *play)
 
 static void play_release(struct play *play, uint64_t member)
 {
-    share_window_release(&play->window, &play->rules, member);
+    share_window_release(&play->window, &play->rules, member, play->now_ms);
     for (int64_t offset = 0; offset < OFFSETS; offset++)
         if (play->now[offset].owner == member) model_end(play, offset, SHARE_ACK_RELEASE);
 }

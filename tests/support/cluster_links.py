@@ -17,6 +17,8 @@ class Links:
         """The exit status, a colon, and the output without the lines of progress that a slow machine adds."""
         if words.startswith(("create", "promote", "failover", "follow", "reverse")) and "--timeout" not in words:
             words += " --timeout 60"
+        if words.startswith(("failover", "follow", "resync", "delete")) and "--yes" not in words:
+            words += " --yes"
         # After a restart, leaders return to their preferred brokers. A cut that meets this is refused, with the advice to try again.
         for _ in range(3):
             status, output = self.try_to("link", *words.split())

@@ -22,7 +22,18 @@ export PYTHONPATH=$root/tests/support:$root/tests/compat PYTHONDONTWRITEBYTECODE
 export SKIFF_PROFILE=   # no test may reach the cluster of its user's current profile
 export SKIFF_CORES=1 # nodes have the same shards, and so the same folders, on every machine
 
-cluster() { SKIFF_SERVER=$skiff "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
+# A script that compares Skiff with Kafka calls act_like_kafka before it starts nodes.
+is_like_kafka=0 replication=()
+act_like_kafka() {
+  replication=(--set default.replication.factor=3 --set min.insync.replicas=2) # as tests/compat/kafka.sh has for three nodes
+  is_like_kafka=1
+}
+with_server() { # COMMAND...: tells it in SKIFF_SERVER which program runs the nodes
+  local server=$skiff
+  ((!is_like_kafka)) || [[ $skiff == */kafka-node.sh ]] || server=$root/tests/compat/like-kafka.sh
+  LIKE_KAFKA_PROGRAM=$skiff SKIFF_SERVER=$server "$@"
+}
+cluster() { with_server "$root/deploy/local-cluster.sh" "$@" --dir "$work/cluster"; }
 
 # ---- reporting -------------------------------------------------------------------------------------------------------
 failures=0
@@ -81,6 +92,7 @@ await() { # SECONDS COMMAND...: until it succeeds
 start_cluster() { # NODES [arguments of local-cluster.sh]
   local n=$1
   shift
+  ((n < 3)) || set -- "${replication[@]}" "$@"
   cluster start --nodes "$n" --port 0 --wait --timeout 60 "$@" || { not_ok "start $n nodes"; exit 1; }
   bootstrap=$(cluster bootstrap)
 }

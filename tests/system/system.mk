@@ -67,11 +67,13 @@ STATIC_RUN += $(call in,static,*) $(filter-out $(call in,packages,wheel),$(call 
 STATIC_RUN += $(patsubst %,'$(ON_STATIC) %',$(call in,security,tls jks sasl issuers) $(call system,registry/one_node console/routes \
                 cli/records cli/apply verify/verdict process/supervised tier/restore_s3))
 
-UPGRADE_RUN += $(call in,released,chart_values lower_level mixed_roles site_upgrade) $(call system,ansible/cluster runbook/alerts runbook/jobs)
+UPGRADE_RUN += $(call in,released,chart_values lower_level mixed_roles)
+# Each of these runs many nodes, and a tool that computes as much as they do.
+BUSY_UPGRADE_RUN += $(call system,released/site_upgrade ansible/cluster runbook/alerts runbook/jobs)
 
 # A quoted entry falls into words here, of which none is a bare path. The list of threads repeats tests, and takes none away.
 LISTED := $(CHECK_RUN_ASAN) $(SYSTEM_RUN_ASAN) $(SYSTEM_RUN) $(ONLY_FULL_LENGTH) $(DEMANDING_RUN) $(DEPLOY_RUN) $(CONTAINERS_RUN) \
-          $(KUBERNETES_RUN) $(COMPAT_RUN) $(STATIC_RUN) $(UPGRADE_RUN)
+          $(KUBERNETES_RUN) $(COMPAT_RUN) $(STATIC_RUN) $(UPGRADE_RUN) $(BUSY_UPGRADE_RUN)
 CHECK_RUN += $(filter-out $(LISTED),$(SYSTEM_TESTS))
 
 # The tests of the last release that use its commands, routes and fixtures, and the examples of its manual, on today's program.

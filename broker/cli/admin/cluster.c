@@ -70,7 +70,7 @@ static bool unregister_named_broker(struct tool *tool)
 {
     int32_t id = (int32_t)*(const int64_t *)tool->user;
     if (!tool_needs_one_of(tool, "--id")) return false;
-    if (!tool->command.kafka_name && !(tool_connect(tool) && confirm_on_terminal(&tool->command, tool->client, "unregister broker %d", id)))
+    if (!tool->command.kafka_name && !(tool_connect(tool) && confirm(&tool->command, tool->client, "unregister broker %d", id)))
         return false;
     if (!TOOL_ASK(tool, admin_unregister_broker(tool->client, CLIENT_ANY_NODE, id))) return false;
     tool_print(tool, "Broker %d is no longer registered.\n", id);

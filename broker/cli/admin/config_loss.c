@@ -57,15 +57,18 @@ const char *config_loss_text(struct arena *arena, const struct record_losses *lo
     return names_join(&parts, ", ");
 }
 
-bool config_loss_accept(struct tool *tool, const struct record_losses *losses, bool may_ask)
+bool config_loss_accept(struct tool *tool, const struct record_losses *losses, bool must_ask)
 {
     if (!losses->count) return true;
     const char *text = config_loss_text(tool->arena, losses);
     bool is_own = tool->command.dialect == CLI_SKIFF;
     if (is_own && tool_has(tool, "--keep-records") && !MUTANT("cli_ignores_keep_records"))
         return TOOL_FAIL_AS(tool, KAFKA_OPERATION_NOT_ATTEMPTED, "the new settings would delete %s; nothing was changed", text);
-    if (is_own && may_ask && confirm_has_terminal() && !tool_has(tool, "--yes"))
-        return confirm(&tool->command, tool->client, "delete %s", text);
+    if (is_own && must_ask && !tool_has(tool, "--yes") && !MUTANT("cli_deletes_records_unasked"))
+        return confirm_has_terminal()
+                   ? confirm(&tool->command, tool->client, "delete %s", text)
+                   : TOOL_FAIL_AS(tool, KAFKA_OPERATION_NOT_ATTEMPTED,
+                                  "the new settings would delete %s; nothing was changed. If you want that, add --yes", text);
     cli_note(&tool->command, "the new settings delete %s", text);
     return true;
 }

@@ -6,6 +6,8 @@
 #include "broker/cli/command/progress.h"
 #include "broker/cli/command/table.h"
 #include "broker/client/views/cluster_view.h"
+#include "controller/metadata/features.h"
+#include "controller/metadata/safe_defaults.h"
 #include "gen/kmsg.h"
 #include "proto/codec.h"
 #include "proto/errors.h"
@@ -172,6 +174,18 @@ static void warn_of_unwell_cluster(struct tool *tool, const struct feature_surve
                  (long long)survey->view.under_replicated, (long long)survey->view.offline);
 }
 
+static void tell_of_safe_defaults(const struct cli_command *command, const struct feature_row *row)
+{
+    if (!slice_equal_str(row->name, FEATURE_SKIFF) || row->level >= SKIFF_LEVEL_SAFE_DEFAULTS || row->newest < SKIFF_LEVEL_SAFE_DEFAULTS)
+        return;
+    cli_note(command, "skiff.version %d changes these defaults. To keep one, first give all nodes the setting in brackets.",
+             SKIFF_LEVEL_SAFE_DEFAULTS);
+    for (const struct safe_default *each = SAFE_DEFAULTS; each < SAFE_DEFAULTS + SAFE_DEFAULT_COUNT; each++)
+        (void)fprintf(stderr, "- %s [%s=%s]\n", each->change, config_table[each->key].name, each->kafka_text);
+    (void)fputs("- The cluster stores the settings that decide about deletion. Where the nodes' files differ, it takes what keeps most.\n",
+                stderr);
+}
+
 static int upgrade_features(struct tool *tool, const struct feature_survey *survey, bool is_dry_run)
 {
     const struct cli_command *command = &tool->command;
@@ -183,6 +197,7 @@ static int upgrade_features(struct tool *tool, const struct feature_survey *surv
     for (size_t i = 0; i < survey->row_count; i++) {
         const struct feature_row *row = &survey->rows[i];
         if (!is_to_raise(row)) continue;
+        tell_of_safe_defaults(command, row);
         updates[count++] = (struct update_features_request_feature_updates){
             .feature = row->name, .max_version_level = row->newest, .upgrade_type = UPGRADE_TYPE};
         if (too_old.n == 0) too_old = slice_str(ids_text(tool->arena, list_nodes_in_the_way(survey, row)));

@@ -170,8 +170,7 @@ static bool change_and_print_quorum(struct tool *tool, struct quorum *quorum, st
 {
     const struct cli_command *command = &tool->command;
     bool is_add = cli_has(command, "add");
-    if (cli_has(command, "remove") &&
-        !confirm_on_terminal(command, quorum->client, "take the vote from node %s", ids_text(tool->arena, nodes)))
+    if (cli_has(command, "remove") && !confirm(command, quorum->client, "take the vote from node %s", ids_text(tool->arena, nodes)))
         return false;
     for (int32_t i = 0; i < nodes.count; i++)
         if (!set_vote(quorum, nodes.at[i], is_add))

@@ -5,6 +5,7 @@
 #include "broker/cli/admin/listing.h"
 #include "broker/cli/admin/topic_lookup.h"
 #include "broker/cli/admin/undelete_groups.h"
+#include "broker/cli/admin/undelete_transactions.h"
 #include "broker/cli/command/cli.h"
 #include "broker/cli/command/confirm.h"
 #include "broker/cli/command/table.h"
@@ -48,7 +49,7 @@ static void warn_of_each(struct tool *tool, const struct metadata_response *meta
     for (size_t i = 0; i < names->count; i++) {
         const struct metadata_response_topics *topic = topic_lookup(metadata, slice_str(names->at[i]));
         if (!topic) continue;
-        const struct delete_topics_response *answer = deleted_topics_send(tool->client, DELETED_PREVIEW, topic->topic_id);
+        const struct delete_topics_response *answer = deleted_topics_send(tool->client, DELETED_PREVIEW, topic->topic_id, NULL);
         const struct metadata_response_partitions *dropped = find_dropped_partition(metadata, drops, topic);
         if (!answer) return;
         if (!answer->skiff_action)
@@ -133,28 +134,47 @@ static bool was_name_reused(const struct delete_topics_response *list, const str
     return topic->was_name_reused;
 }
 
-static bool change_deleted(struct tool *tool, const struct delete_topics_response *list, struct uuid id)
+static bool purge_deleted(struct tool *tool, const char *name, const struct delete_topics_response_skiff_topics *topic)
+{
+    if (!confirm(&tool->command, tool->client, "permanently remove the deleted topic %s with %d partition(s)", name, topic->partitions))
+        return false;
+    if (!deleted_topics_ask(tool->client, DELETED_PURGE, topic->topic_id, NULL))
+        return TOOL_FAIL(tool, "%s: %s", name, client_reason(tool->client));
+    tool_put_result(tool, "topic", name, "purged");
+    tool_print(tool, "%s: purged\n", name);
+    return true;
+}
+
+/* Whoever has deleted the newer topic to make room may not know that its records can be kept, too. */
+static void note_later_namesakes(struct tool *tool, const struct delete_topics_response *list,
+                                 const struct delete_topics_response_skiff_topics *topic)
+{
+    for (const struct delete_topics_response_skiff_topics *later = topic + 1; later < list->skiff_topics + list->skiff_topics_count;
+         later++)
+        if (slice_equal(later->name, topic->name))
+            cli_note(&tool->command,
+                     "a later topic of this name is still deleted. To keep its records: skiff topic undelete %.*s --id %s --as NAME",
+                     SLICE_ARG(later->name), id_text_of(tool->arena, later->topic_id));
+}
+
+static bool undelete_deleted(struct tool *tool, const struct delete_topics_response *list,
+                             const struct delete_topics_response_skiff_topics *topic)
 {
     const struct cli_command *command = &tool->command;
-    const char *name = command->words[0];
-    const struct delete_topics_response_skiff_topics *topic = choose_deleted(tool->client, list, name, id);
+    const char *old_name = command->words[0], *new_name = tool_value(tool, "--as"), *name = new_name ? new_name : old_name;
     enum deleted_action action = cli_has(command, "--unclean") ? DELETED_UNDELETE_UNCLEAN : DELETED_UNDELETE;
-    if (cli_has(command, "purge")) action = DELETED_PURGE;
-    if (topic && action == DELETED_PURGE &&
-        !confirm_on_terminal(command, tool->client, "permanently remove the deleted topic %s with %d partition(s)", name,
-                             topic->partitions))
-        return false;
-    bool may_be_shorter = topic && action == DELETED_UNDELETE_UNCLEAN && topic->incomplete_partitions > 0;
-    bool may_mislead = may_be_shorter || (topic && action != DELETED_PURGE && was_name_reused(list, topic));
-    if (may_mislead && !undelete_check_no_consumer_runs(tool, name)) return false;
-    const struct delete_topics_response *answer = topic ? deleted_topics_ask(tool->client, action, topic->topic_id) : NULL;
-    if (!answer) return TOOL_FAIL(tool, "%s: %s", name, client_reason(tool->client));
-    tool_put_result(tool, "topic", name, action == DELETED_PURGE ? "purged" : "undeleted");
-    if (action == DELETED_PURGE) {
-        tool_print(tool, "%s: purged\n", name);
-        return true;
-    }
+    bool is_renamed = strcmp(name, old_name) != 0;
+    bool may_be_shorter = action == DELETED_UNDELETE_UNCLEAN && topic->incomplete_partitions > 0;
+    bool may_mislead = !is_renamed && (may_be_shorter || was_name_reused(list, topic));
+    if ((may_mislead || is_renamed) && !undelete_check_no_consumer_runs(tool, name)) return false;
+    if (is_renamed && !undelete_await_transactions(tool, old_name)) return false;
+    const struct delete_topics_response *answer = deleted_topics_ask(tool->client, action, topic->topic_id, new_name);
+    if (!answer) return TOOL_FAIL(tool, "%s: %s", old_name, client_reason(tool->client));
+    const struct delete_topics_response_skiff_topics *listed = topic;
     if (answer->skiff_topics_count == 1) topic = answer->skiff_topics;
+    if (answer->skiff_topics_count == 1 && !slice_equal_str(topic->name, name))
+        return TOOL_FAIL(tool, "%s has come back under its old name, because this cluster's release knows no --as", old_name);
+    tool_put_result(tool, "topic", name, "undeleted");
     tool_print(tool, "%s: undeleted, partitions %d\n", name, topic->partitions);
     if (topic->incomplete_partitions > 0)
         cli_note(command, "%d of them had no complete replica, and may lack records", topic->incomplete_partitions);
@@ -163,7 +183,16 @@ static bool change_deleted(struct tool *tool, const struct delete_topics_respons
                           "they skip records: restart them, and reset the offsets that they keep outside Kafka");
     if (topic->offline_partitions > 0)
         cli_note(command, "%d of them stay offline until a broker that has their records runs", topic->offline_partitions);
+    note_later_namesakes(tool, list, listed);
     return topic->incomplete_partitions == 0 || undelete_lower_offsets(tool, name, topic->offline_partitions);
+}
+
+static bool change_deleted(struct tool *tool, const struct delete_topics_response *list, struct uuid id)
+{
+    const char *name = tool->command.words[0];
+    const struct delete_topics_response_skiff_topics *topic = choose_deleted(tool->client, list, name, id);
+    if (!topic) return TOOL_FAIL(tool, "%s: %s", name, client_reason(tool->client));
+    return tool_has(tool, "purge") ? purge_deleted(tool, name, topic) : undelete_deleted(tool, list, topic);
 }
 
 static bool run_deleted_verb(struct tool *tool)
@@ -173,7 +202,7 @@ static bool run_deleted_verb(struct tool *tool)
     if (id_text && (!uuid_parse(slice_str(id_text), &id) || uuid_is_zero(id)))
         return TOOL_MISUSED(tool, "'%s' is not a topic id; `skiff topic deleted` lists them", id_text);
     if (!tool_connect(tool)) return false;
-    const struct delete_topics_response *list = deleted_topics_ask(tool->client, DELETED_LIST, UUID_ZERO);
+    const struct delete_topics_response *list = deleted_topics_ask(tool->client, DELETED_LIST, UUID_ZERO, NULL);
     if (!list) return TOOL_FAIL(tool, "%s", client_reason(tool->client));
     return tool_has(tool, "deleted") ? print_deleted_topics(tool, list) : change_deleted(tool, list, id);
 }
@@ -186,6 +215,7 @@ int verb_topic_deleted(int argc, char **argv)
     struct tool tool = {0};
     const struct cli_option options[] = {
         {"--id", "ID", "which one, if several deleted topics have the name", .only_with = "undelete purge"},
+        {"--as", "NAME", "bring it back under this name, as when a newer topic has its own", .only_with = "undelete"},
         {"--unclean", NULL, "undelete it even if records may be missing", .only_with = "undelete"},
         CLI_OPTION_YES_FOR("purge"),
         VERB_OPTIONS(tool),

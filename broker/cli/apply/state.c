@@ -37,7 +37,10 @@ const char *state_quota_text(struct arena *arena, double value)
     return strtod(text, NULL) == value ? text : TEXT_OF(arena, "%.17g", value);
 }
 
-bool state_is_internal_topic(const char *name) { return strncmp(name, "__", 2) == 0 || strcmp(name, SCHEMAS_TOPIC) == 0; }
+bool state_is_internal_topic(const char *name)
+{
+    return strncmp(name, "__", 2) == 0 || strcmp(name, SCHEMAS_TOPIC) == 0 || strcmp(name, DEAD_LETTER_TOPIC) == 0;
+}
 bool state_is_internal_setting(const char *name) { return str_ends_with(name, ".replication.throttled.replicas"); }
 
 /* The fields are separated by NULs, which no name has. The operation is last, so that sorting puts those of one ACL in a row. */

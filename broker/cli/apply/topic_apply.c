@@ -85,7 +85,7 @@ int verb_topic_apply(int argc, char **argv)
     tool.command = (struct cli_command){.name = "topic apply",
                                         .arguments = "TOPIC [SETTING=VALUE]...",
                                         .usage = "Prints a line for each change, and nothing if there is none. It removes no setting.\n"
-                                                 "If new settings delete records, it says how many, and asks on a terminal.\n",
+                                                 "If new settings delete records, it says how many, and asks. A script needs --yes.\n",
                                         .example = "orders --partitions 6 retention.ms=7d",
                                         TOOL_OPTION_TABLE(options)};
     return tool_run(&tool, argc, argv, run_topic_apply);

@@ -8,11 +8,11 @@
 #include "common/str.h"
 
 #define DEFAULT_TIMEOUT_S 60
-#define SHARED_OPTIONS    7 /* the first of the list; the others are only for a restore */
+#define SHARED_OPTIONS    8 /* after the first of the list, which is only for a backup; the others are only for a restore */
 
 static const char BACKUP_USAGE[] =
     "usage: skiff backup DIR\n\n"
-    "Copies topics with their settings, records and committed offsets into a new directory, while the cluster works.\n";
+    "Copies topics with their settings, records, schemas and group offsets into a new directory, while the cluster works.\n";
 static const char RESTORE_USAGE[] =
     "usage: skiff restore DIR | s3://BUCKET/PREFIX | file:///DIR\n\n"
     "Checks a backup, or the object store of a cluster's tiered topics, then creates the topics. Records keep their offsets.\n"
@@ -67,15 +67,19 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
 {
     const char *client_config = NULL;
     const struct cli_option options[] = {
+        {"--yes", NULL, "succeed even if the backup may have only a part of a transaction",
+         .flag = &line->options.accepts_split_transactions},
         CLI_OPTION_BOOTSTRAP(&line->options.bootstrap),
         CLI_OPTION_CLIENT_CONFIG(&client_config),
         CLI_OPTION_JSON(&line->options.is_json),
         {"--topic", "TOPIC", "only this topic, or those that a pattern such as 'orders-*' matches; may be repeated",
          .texts = &line->topics},
         {"--no-offsets", NULL, "leave out what groups have committed", .flag = &line->options.is_without_offsets},
+        {"--no-schemas", NULL, "leave out the schemas of the registry", .flag = &line->options.is_without_schemas},
         {"--timeout", "SECONDS", "give up after this long without progress (60)", .number = &line->timeout_s},
         {"--verify", NULL, "only check and list the topics; needs no cluster", .flag = &line->only_verifies},
-        {"--replication-factor", "N", "instead of the one that each topic had", .number = &line->replication_factor},
+        {"--replication-factor", "N", "instead of the one that each topic had, or the cluster's default if higher",
+         .number = &line->replication_factor},
         {"--config", "KEY=VALUE", "a setting for each restored topic; may be repeated", .texts = &line->configs},
         {"--let-expire", NULL, "continue although the cluster will delete old records", .flag = &line->options.may_expire},
         {"--cluster-id", "ID", "whose topics to take, if the store has those of several clusters", .text = &line->options.cluster_id},
@@ -88,8 +92,8 @@ static int run_backup_line(struct backup_line *line, bool is_restore, int argc, 
                                   .usage = is_restore ? RESTORE_USAGE : BACKUP_USAGE,
                                   .example =
                                       is_restore ? "monday --verify\nmonday --topic orders -b new1:9092" : "monday --topic 'orders-*'",
-                                  .options = options,
-                                  .option_count = is_restore ? ARRAY_COUNT(options) : SHARED_OPTIONS};
+                                  .options = is_restore ? options + 1 : options,
+                                  .option_count = is_restore ? ARRAY_COUNT(options) - 1 : 1 + SHARED_OPTIONS};
     int status = CLI_OK;
     if (!cli_parse(&command, argc, argv, &status)) return status;
     if (!bootstrap_resolve(&command, client_config, &line->options.bootstrap)) return CLI_FAILED;

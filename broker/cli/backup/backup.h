@@ -9,8 +9,7 @@
 
 #define BACKUP_LACKS                                                                                                                       \
     "a backup or an object store has no ACLs, users, quotas or broker configs. Save users, ACLs and quotas with "                          \
-    "`skiff export --only users,acls,quotas`, and bring them back with `skiff apply`. Set broker configs again yourself. "                 \
-    "Share groups lose their progress, and skip the restored records unless you first run `skiff group reset GROUP --share`."
+    "`skiff export --only users,acls,quotas`, and bring them back with `skiff apply`. Set broker configs again yourself."
 
 struct backup_setting {
     struct slice name, value;
@@ -21,9 +20,10 @@ struct backup_options {
     int64_t timeout_ms;        /* how long one step is repeated */
     const char *const *topics; /* names or shell patterns; none: all topics */
     size_t topic_count;
-    bool is_without_offsets, is_json;
+    bool is_without_offsets, is_without_schemas, is_json;
+    bool accepts_split_transactions; /* for a backup */
     /* For a restore. */
-    int16_t replication_factor; /* 0: as it was */
+    int16_t replication_factor; /* 0: as it was, or the cluster's default if that is no less */
     bool may_expire;            /* records that retention or compaction will delete are no reason to refuse */
     const struct backup_setting *settings;
     size_t setting_count;

@@ -17,7 +17,7 @@
 
 /* ---- which groups there are ---------------------------------------------------------------------------------------- */
 
-/* Writes each name behind its length. */
+/* Writes for each whether it is a share group, and its name behind its length. */
 static enum attempt step_list_groups(struct job *job, void *context)
 {
     struct writer *names = context;
@@ -25,8 +25,8 @@ static enum attempt step_list_groups(struct job *job, void *context)
     size_t count = 0;
     enum attempt attempt = job_outcome(job, admin_agreed_groups(job->client, &groups, &count));
     for (size_t i = 0; attempt == ATTEMPT_DONE && i < count; i++) {
-        if (slice_equal_str(groups[i].protocol_type, "share")) continue;    /* it has no committed offsets, and refuses the question */
         if (str_begins_with(groups[i].group, TABLE_GROUP_PREFIX)) continue; /* a table has its offsets itself */
+        writer_u8(names, slice_equal_str(groups[i].protocol_type, "share"));
         writer_uvarint(names, groups[i].group.n);
         writer_bytes(names, groups[i].group);
     }
@@ -100,6 +100,32 @@ static enum attempt step_save_group(struct job *job, void *context)
     return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;
 }
 
+static enum attempt step_save_share_group(struct job *job, void *context)
+{
+    const struct group_to_save *saving = context;
+    struct group_rows rows = {.arena = job_scratch(job)};
+    enum attempt attempt = job_outcome(job, group_fetch_share_offsets(job->client, saving->name, &rows));
+    if (attempt != ATTEMPT_DONE) return attempt;
+    group_rows_sort(&rows);
+    for (size_t first = 0, end; first < rows.count; first = end) {
+        end = group_rows_topic_end(&rows, first);
+        Skiff__BackupTopic *topic = manifest_find(saving->backup, rows.at[first].topic);
+        if (!topic) continue;
+        Skiff__BackupGroup *group = MANIFEST_NEW(job, backup_group);
+        group->name = pb_lend_bytes(arena_copy(&job->arena, saving->name));
+        group->is_share = true;
+        group->offsets = manifest_list(job, end - first);
+        for (const struct group_row *row = &rows.at[first]; row < &rows.at[end]; row++) {
+            if (row->committed == ROW_UNKNOWN || (size_t)row->partition >= topic->n_partitions) continue;
+            Skiff__BackupOffset *saved = group->offsets[group->n_offsets++] = MANIFEST_NEW(job, backup_offset);
+            saved->partition = row->partition;
+            saved->offset = row->committed;
+        }
+        if (group->n_offsets > 0) manifest_add_group(job, topic, group);
+    }
+    return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
 struct epoch_question {
     struct topic_route *route;
     const struct offset_with_epoch *of;
@@ -153,8 +179,9 @@ bool committed_save(struct job *job, Skiff__Backup *backup, struct topic_route *
     LOCAL_WRITER(names, 0);
     bool ok = job_run(job, step_list_groups, &names);
     for (struct reader r = reader_make(writer_slice(&names)); ok && r.left > 0;) {
+        bool is_share = reader_u8(&r);
         group.name = reader_bytes(&r, reader_uvarint32(&r));
-        ok = job_run(job, step_save_group, &group);
+        ok = job_run(job, is_share ? step_save_share_group : step_save_group, &group);
     }
     ok = ok && warn_of_truncated_offsets(job, group.with_epoch, group.with_epoch_count, routes);
     mem_free(group.with_epoch);
@@ -190,16 +217,27 @@ struct group_to_restore {
     size_t done; /* offsets that are committed */
 };
 
+static enum attempt check_share_offsets(struct job *job, struct slice name, const char *topic)
+{
+    struct group_rows rows = {.arena = job_scratch(job)};
+    enum attempt attempt = job_outcome(job, group_fetch_share_offsets(job->client, name, &rows));
+    for (size_t i = 0; attempt == ATTEMPT_DONE && i < rows.count; i++)
+        if (slice_equal_str(rows.at[i].topic, topic) && rows.at[i].committed != ROW_UNKNOWN)
+            return JOB_GIVE_UP(job, "it has offsets for %s already, and a restore overwrites nothing", topic);
+    return attempt;
+}
+
 static enum attempt step_check_group(struct job *job, void *context)
 {
     const struct group_to_restore *group = context;
     struct slice name = pb_slice(group->saved->name);
     struct group_description described;
-    enum kafka_error error = group_describe(job->client, name, &described);
+    enum kafka_error error = (group->saved->is_share ? group_describe_any : group_describe)(job->client, name, &described);
     enum attempt attempt = error == KAFKA_GROUP_ID_NOT_FOUND ? ATTEMPT_DONE : job_outcome(job, error);
     if (attempt != ATTEMPT_DONE) return attempt;
     if (!error && described.group->members_count > 0 && !MUTANT("cli_restore_ignores_members"))
         return JOB_GIVE_UP(job, "it has members (%d): stop them, or use --no-offsets", described.group->members_count);
+    if (group->saved->is_share) return error ? ATTEMPT_DONE : check_share_offsets(job, name, group->topic);
     const struct offset_fetch_response_groups *committed = ask_committed(job, name, &attempt);
     for (int32_t t = 0; committed && t < committed->topics_count; t++)
         if (slice_equal_str(committed->topics[t].name, group->topic))
@@ -238,13 +276,26 @@ static enum attempt step_commit(struct job *job, void *context)
     return attempt;
 }
 
+static enum attempt step_commit_shares(struct job *job, void *context)
+{
+    struct group_to_restore *group = context;
+    struct group_rows rows = {.arena = job_scratch(job)};
+    for (size_t i = 0; i < group->saved->n_offsets; i++)
+        group_rows_add(&rows, slice_str(group->topic), group->saved->offsets[i]->partition)->target = group->saved->offsets[i]->offset;
+    group_rows_sort(&rows);
+    enum attempt attempt = job_outcome(job, group_commit_shares(job->client, pb_slice(group->saved->name), &rows));
+    if (attempt == ATTEMPT_DONE) group->done = rows.count;
+    return attempt;
+}
+
 bool committed_restore(struct job *job, const Skiff__BackupTopic *topic)
 {
     bool is_whole = true;
     for (size_t g = 0; g < topic->n_groups; g++) {
         struct group_to_restore group = {.topic = topic->name, .saved = topic->groups[g]};
         bool ok = job_run(job, step_check_group, &group);
-        while (ok && group.done < group.saved->n_offsets) ok = job_run(job, step_commit, &group);
+        while (ok && group.done < group.saved->n_offsets)
+            ok = job_run(job, group.saved->is_share ? step_commit_shares : step_commit, &group);
         if (ok) continue;
         is_whole = false;
         (void)fprintf(stderr, "group %s: %s\nThese offsets of it are not restored:\n", job_printable(job, pb_slice(group.saved->name)),

@@ -20,6 +20,7 @@ struct job {
     uint64_t connects;          /* how often the brokers were looked up */
     const char *cluster_id;
     int32_t incomplete_count;            /* partitions that are known to lack records, and are restored all the same */
+    bool wants_all_schemas;              /* SCHEMAS_TOPIC was chosen itself, and not only for the records of other topics */
     bool has_transactions;               /* records of committed transactions were read */
     bool may_split_transactions;         /* the source of the records may have only some partitions' part of a transaction */
     struct progress *progress;           /* of the topic that is being copied or checked, or NULL */

@@ -99,6 +99,10 @@ bool manifest_choose(struct job *job, Skiff__Backup *backup, const char *place)
         for (size_t i = 0; i < options->topic_count; i++)
             if (fnmatch(options->topics[i], topic->name, 0) == 0) is_chosen = has_matched[i] = true;
         if (options->is_without_offsets) topic->n_groups = 0;
+        if (strcmp(topic->name, SCHEMAS_TOPIC) == 0) {
+            job->wants_all_schemas = is_chosen;
+            is_chosen = !options->is_without_schemas && (is_chosen || !MUTANT("backup_leaves_schemas_out"));
+        }
         if (is_chosen) backup->topics[kept++] = topic;
     }
     backup->n_topics = kept;
@@ -114,6 +118,13 @@ Skiff__BackupTopic *manifest_find(const Skiff__Backup *backup, struct slice name
 {
     Skiff__BackupTopic **found = bsearch(&name, backup->topics, backup->n_topics, sizeof(void *), compare_with_saved_topic);
     return found ? *found : NULL;
+}
+
+size_t manifest_find_schemas(const Skiff__Backup *backup)
+{
+    size_t index = 0;
+    while (index < backup->n_topics && strcmp(backup->topics[index]->name, SCHEMAS_TOPIC) != 0) index++;
+    return index;
 }
 
 /* The list doubles whenever its length is a power of two. */

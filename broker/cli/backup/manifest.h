@@ -24,10 +24,13 @@ bool manifest_is_topic_name(const char *name);
 bool manifest_is_topic_sound(const Skiff__BackupTopic *topic);
 bool manifest_is_group_sound(const Skiff__BackupGroup *group, size_t partition_count);
 
-/* Sorts the topics, and keeps only what the options choose. Fails if a pattern matches no topic of `place`, which the message names. */
+/* Sorts the topics, and keeps only what the options choose, and the schemas. Fails if a pattern matches no topic of `place`, which the
+ * message names. */
 bool manifest_choose(struct job *job, Skiff__Backup *backup, const char *place);
 /* NULL: the topic is not there. */
 Skiff__BackupTopic *manifest_find(const Skiff__Backup *backup, struct slice name);
+/* The index of SCHEMAS_TOPIC, or the number of topics if it is not there. */
+size_t manifest_find_schemas(const Skiff__Backup *backup);
 void manifest_add_group(struct job *job, Skiff__BackupTopic *topic, Skiff__BackupGroup *group);
 /* Keeps oldest_ms up to date with the newest timestamp of a batch. */
 void manifest_note_time(Skiff__BackupPartition *saved, int64_t max_timestamp);

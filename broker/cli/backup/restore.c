@@ -1,9 +1,11 @@
 /* A restore, from a backup (archive.h) or an object store (bucket.h). It first checks that source and the cluster, and changes nothing
  * unless both are fit. Then each topic in turn is created and filled, its groups get their offsets, and the topic gets its own settings. */
 #include "broker/cli/backup/backup_internal.h"
+#include "broker/cli/backup/restore_schemas.h"
 #include "broker/cli/command/units.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/config/config_rules.h"
 #include "common/mutant.h"
 #include "common/os/terminal.h"
 #include "common/str.h"
@@ -89,6 +91,8 @@ struct topic_to_restore {
     /* If it is tiered while it is filled: how much stays on the brokers. Otherwise NULL. */
     const char *local_retention_ms, *local_retention_bytes;
     struct uuid id; /* of the new topic */
+    bool takes_default_factor; /* it had no more replicas than this cluster gives a topic by itself */
+    bool is_merged;            /* it is SCHEMAS_TOPIC, and the cluster has that already (restore_schemas.h) */
 };
 
 static void put_new_setting(struct create_topics_request_topics *topic, struct slice name, struct slice value)
@@ -115,7 +119,9 @@ static struct create_topics_request_topics plan_new_topic(struct job *job, const
     struct create_topics_request_topics topic = {
         .name = slice_str(saved->name),
         .num_partitions = (int32_t)saved->n_partitions,
-        .replication_factor = (int16_t)(options->replication_factor ? options->replication_factor : saved->replication_factor),
+        .replication_factor = (int16_t)(options->replication_factor      ? options->replication_factor
+                                        : restored->takes_default_factor ? -1
+                                                                         : saved->replication_factor),
         .configs = CODEC_NEW(job_scratch(job), create_topics_request_configs,
                              saved->n_settings + options->setting_count + FILLING_COUNT + TIER_FILLING_COUNT),
     };
@@ -123,7 +129,7 @@ static struct create_topics_request_topics plan_new_topic(struct job *job, const
         if (saved->settings[i]->is_own && !is_setting_of_tables(saved->settings[i]->name) &&
             !(restored->lacks_tiering && is_setting_of_tiering(saved->settings[i]->name)))
             put_new_setting(&topic, slice_str(saved->settings[i]->name), slice_str(saved->settings[i]->value));
-    for (size_t i = 0; i < options->setting_count; i++) {
+    for (size_t i = 0; i < options->setting_count && strcmp(saved->name, SCHEMAS_TOPIC) != 0; i++) {
         struct arena *arena = job_scratch(job);
         const char *name = arena_text(arena, options->settings[i].name), *value = arena_text(arena, options->settings[i].value);
         put_new_setting(&topic, slice_str(name), slice_str(units_setting_value(arena, name, value)));
@@ -163,7 +169,20 @@ static void note_changed_settings(const Skiff__BackupTopic *saved, const struct 
     }
 }
 
-/* Records keep their timestamps. Without this check the restore of an old backup would succeed, and the topic be empty minutes later. */
+static bool will_retain_by_arrival(struct job *job, const struct create_topics_request_topics *wanted)
+{
+    struct slice value = SLICE_NULL;
+    size_t count = 0;
+    const struct client_node *nodes = client_nodes(job->client, &count);
+    CODEC_EACH (setting, wanted, configs)
+        if (slice_equal_str(setting->name, "retention.by.arrival")) return topic_flag_is_on(setting->value);
+    if (count > 0)
+        (void)admin_read_setting(job->client, nodes->id, CONFIG_RESOURCE_BROKER, arena_printf(job_scratch(job), "%d", nodes->id),
+                                 "log.retention.by.arrival", &value);
+    return topic_flag_is_on(value);
+}
+
+/* Records keep their timestamps. Where only those count, an old backup would be restored, and be gone again minutes later. */
 static bool check_age(struct job *job, const Skiff__BackupTopic *saved, const struct create_topics_response_topics *planned)
 {
     int64_t retention_ms = -1, now_ms = env_wall_ms(client_env(job->client));
@@ -298,7 +317,23 @@ static enum attempt step_try_topic(struct job *job, void *context)
                         topic->saved->name);
     topic->is_tried = true;
     plan_local_retention(job, topic, planned);
-    return check_age(job, topic->saved, planned) && check_new_defaults(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+    bool is_young_enough = will_retain_by_arrival(job, &wanted) || check_age(job, topic->saved, planned);
+    return is_young_enough && check_new_defaults(job, topic->saved, planned) ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
+/* A backup cannot know whether somebody chose a topic's factor, and one from a single node must not keep one copy on three. */
+static enum attempt step_try_default_factor(struct job *job, void *context)
+{
+    struct topic_to_restore *topic = context;
+    struct create_topics_request_topics wanted = {.name = slice_str(topic->saved->name), .num_partitions = 1, .replication_factor = -1};
+    struct create_topics_response *answer;
+    enum kafka_error error = admin_create_topics(job->client, CLIENT_ANY_NODE, &wanted, 1, true, &answer);
+    if (!answer || kafka_error_is_retriable(error)) return job_outcome(job, error);
+    topic->takes_default_factor = !error && answer->topics->replication_factor >= topic->saved->replication_factor;
+    if (topic->takes_default_factor && answer->topics->replication_factor > topic->saved->replication_factor)
+        terminal_printf(stderr, "note: %s had %d replica(s), and gets this cluster's default of %d\n", topic->saved->name,
+                        topic->saved->replication_factor, answer->topics->replication_factor);
+    return ATTEMPT_DONE; /* the trial with all settings explains a refusal */
 }
 
 /* If an answer is lost, the next attempt finds the topic and fails: it cannot know who has created it. */
@@ -359,6 +394,7 @@ static bool check_topic_target(struct job *job, struct topic_to_restore *topic)
                             topic->saved->name, job_printable(job, slice_str(setting->name)),
                             job_printable(job, slice_str(setting->value)));
     }
+    if (!topic->is_tried && !job->options->replication_factor && !job_run(job, step_try_default_factor, topic)) return false;
     if (!topic->is_tried && was_topic_tiered(topic->saved) && !job_run(job, step_try_tiering, topic)) return false;
     return job_run(job, step_try_topic, topic) && (!needs_restore_flag(topic->saved) || job_run(job, step_check_brokers, NULL)) &&
            committed_check_free(job, topic->saved);
@@ -372,7 +408,9 @@ static bool check_target(struct job *job, const Skiff__Backup *backup, struct to
                         backup->cluster_id);
     for (size_t t = 0; t < backup->n_topics; t++) {
         topics[t].saved = backup->topics[t];
-        if (!check_topic_target(job, &topics[t])) return job_fail(job, "topic %s: %s", backup->topics[t]->name, job->reason);
+        if (t == manifest_find_schemas(backup) && !restore_schemas_find_topic(job, &topics[t].is_merged)) return false;
+        if (!topics[t].is_merged && !check_topic_target(job, &topics[t]))
+            return job_fail(job, "topic %s: %s", backup->topics[t]->name, job->reason);
     }
     return true;
 }
@@ -381,19 +419,25 @@ static bool check_target(struct job *job, const Skiff__Backup *backup, struct to
 static bool check_both_sides(struct job *job, const Skiff__Backup *backup, struct topic_to_restore *topics)
 {
     if (!job_connect(job) || !check_target(job, backup, topics) || !verify_files(job, backup)) return false;
-    return !job->store || (bucket_check_unchanged(job, backup) && check_target(job, backup, topics));
+    if (job->store && !(bucket_check_unchanged(job, backup) && check_target(job, backup, topics))) return false;
+    size_t schemas = manifest_find_schemas(backup);
+    return schemas == backup->n_topics || !topics[schemas].is_merged || restore_schemas_merge(job, backup);
 }
 
 static bool restore_topics(struct job *job, const Skiff__Backup *backup, const struct topic_to_restore *topics)
 {
     bool has_all_offsets = true;
+    size_t schemas = manifest_find_schemas(backup);
     for (size_t t = 0; t < backup->n_topics; t++) {
-        struct topic_to_restore topic = topics[t];
+        /* The schemas come first, so that no record is there while its id is free. */
+        size_t index = schemas == backup->n_topics || t > schemas ? t : t == 0 ? schemas : t - 1;
+        struct topic_to_restore topic = topics[index];
+        if (topic.is_merged) continue;
         const char *name = topic.saved->name;
         if (!job_run(job, step_create_topic, &topic))
             return job_fail(job, "topic %s: %s\n%zu of %zu topics are restored.", name, job->reason, t, backup->n_topics);
         struct topic_route route = topic_route_make(&job->arena, name, topic.id, (int32_t)topic.saved->n_partitions);
-        manifest_begin_progress(job, "restoring", backup, t);
+        manifest_begin_progress(job, "restoring", backup, index);
         bool is_filled = restore_records(job, topic.saved, &route);
         manifest_end_progress(job);
         if (is_filled) has_all_offsets &= committed_restore(job, topic.saved);

@@ -9,6 +9,8 @@
  *
  * 4. The records below these ends. They are committed, so every later leader has the same ones, apart from compaction (save_records.c).
  *
+ *    The schemas come last, with an end of their own, because a schema is registered before the first record that names it.
+ *
  * 5. The ends again, if there were transactions. Phase 3 notes one end after the other, so a transaction may lie below one of them and
  *    beyond another. Phase 4 has waited for its end. So if no partition has grown, every transaction is whole. */
 #include "broker/cli/backup/backup_internal.h"
@@ -66,6 +68,11 @@ static enum attempt step_list_topics(struct job *job, void *context)
         backup->topics[backup->n_topics++] = topic;
     }
     note_hidden_topics(job);
+    struct metadata_response_topics *schemas;
+    if (!job->options->is_without_schemas &&
+        admin_describe_topic(job->client, CLIENT_ANY_NODE, SLICE_LITERAL(SCHEMAS_TOPIC), &schemas) == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+        return JOB_GIVE_UP(job, "the schemas need Read and DescribeConfigs on the topic " SCHEMAS_TOPIC
+                                ". If the records have none, add --no-schemas");
     if (!manifest_choose(job, backup, "the cluster")) return ATTEMPT_FAILED;
     discount_moves(backup, moves);
     return ATTEMPT_DONE;
@@ -97,6 +104,15 @@ static enum attempt step_save_settings(struct job *job, void *context)
     return manifest_has_room(job) ? ATTEMPT_DONE : ATTEMPT_FAILED;
 }
 
+static bool save_topic(struct job *job, const Skiff__Backup *backup, size_t index, struct topic_route *route)
+{
+    manifest_begin_progress(job, "saving", backup, index);
+    bool is_saved = save_records(job, backup->topics[index], route);
+    manifest_end_progress(job);
+    if (is_saved) manifest_print_topic(job, "saved", backup->topics[index]);
+    return is_saved;
+}
+
 static bool save_topics(struct job *job, Skiff__Backup *backup)
 {
     struct topic_route *routes = arena_calloc(&job->arena, backup->n_topics, sizeof *routes);
@@ -111,13 +127,12 @@ static bool save_topics(struct job *job, Skiff__Backup *backup)
     if (!job->options->is_without_offsets && !committed_save(job, backup, routes)) return false;
     for (size_t t = 0; t < backup->n_topics; t++)
         if (!save_ranges(job, backup->topics[t], &routes[t])) return false;
-    for (size_t t = 0; t < backup->n_topics; t++) {
-        manifest_begin_progress(job, "saving", backup, t);
-        bool is_saved = save_records(job, backup->topics[t], &routes[t]);
-        manifest_end_progress(job);
-        if (!is_saved) return false;
-        manifest_print_topic(job, "saved", backup->topics[t]);
-    }
+    size_t schemas = manifest_find_schemas(backup);
+    for (size_t t = 0; t < backup->n_topics; t++)
+        if (t != schemas && !save_topic(job, backup, t, &routes[t])) return false;
+    if (schemas < backup->n_topics &&
+        !(save_ranges(job, backup->topics[schemas], &routes[schemas]) && save_topic(job, backup, schemas, &routes[schemas])))
+        return job_fail(job, "the schemas (--no-schemas leaves them out): %s", job->reason);
     for (size_t t = 0; job->has_transactions && !job->may_split_transactions && t < backup->n_topics; t++)
         job->may_split_transactions = !save_has_current_ends(job, backup->topics[t], &routes[t]);
     return true;
@@ -144,6 +159,9 @@ bool backup_save(const struct backup_options *options)
                               ? "finished, but records were written meanwhile, so it may have only a part of a transaction. For whole "
                                 "transactions, stop the producers during a backup"
                               : "complete";
+    if (ok && job.may_split_transactions && !options->accepts_split_transactions)
+        ok = job_fail(&job, "the backup in %s is %s. It can be restored, and with --yes such a backup counts as a success",
+                      options->directory, outcome);
     if (ok)
         job_print_done(&job, ARENA_TEXT(&job.arena, "The backup in %s is %s.", options->directory, outcome));
     else

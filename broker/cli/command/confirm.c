@@ -44,12 +44,3 @@ bool confirm(const struct cli_command *command, struct client *client, const cha
     va_end(arguments);
     return is_confirmed;
 }
-
-bool confirm_on_terminal(const struct cli_command *command, struct client *client, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    bool is_confirmed = cli_has(command, "--yes") || !confirm_has_terminal() || ask_for_confirmation(command, client, format, arguments);
-    va_end(arguments);
-    return is_confirmed;
-}

@@ -1,7 +1,7 @@
 /* The one way to ask before a command destroys something. The command has CLI_OPTION_YES among its options.
  *
  * The format says what will happen: "delete the topic %s with %lld records". The cluster's id, address and profile are added; `client` is
- * NULL where no cluster is concerned. These return false after they have printed that nothing was changed. The status is CLI_FAILED. */
+ * NULL where no cluster is concerned. It returns false after it has printed that nothing was changed. The status is CLI_FAILED. */
 #ifndef SKIFF_BROKER_CLI_COMMAND_CONFIRM_H
 #define SKIFF_BROKER_CLI_COMMAND_CONFIRM_H
 
@@ -15,8 +15,6 @@
 
 /* Asks on a terminal. Without one it refuses, unless --yes is given. */
 NODISCARD bool confirm(const struct cli_command *command, struct client *client, const char *format, ...) PRINTF_LIKE(3, 4);
-/* For a command that scripts have always run without --yes: without a terminal it goes on. */
-NODISCARD bool confirm_on_terminal(const struct cli_command *command, struct client *client, const char *format, ...) PRINTF_LIKE(3, 4);
 /* Whether stdin and stderr are terminals, so that a person sees a prompt and can answer it. */
 bool confirm_has_terminal(void);
 

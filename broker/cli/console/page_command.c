@@ -137,7 +137,7 @@ static unsigned status_of_command_error(enum kafka_error error)
     case KAFKA_GROUP_ID_NOT_FOUND:
     case KAFKA_TRANSACTIONAL_ID_NOT_FOUND:
     case KAFKA_RESOURCE_NOT_FOUND: return HTTP_NOT_FOUND;
-    case KAFKA_OPERATION_NOT_ATTEMPTED: return HTTP_CONFLICT; /* --keep-records */
+    case KAFKA_OPERATION_NOT_ATTEMPTED: return HTTP_CONFLICT; /* the change would delete records */
     default: return error && kafka_error_is_retriable(error) ? HTTP_UNAVAILABLE : HTTP_BAD_REQUEST;
     }
 }

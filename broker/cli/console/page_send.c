@@ -86,7 +86,7 @@ static void warn_of_timestamp(struct page_job *job, struct slice topic, int64_t 
                    str_parse_i64(admin_setting_value(settings, "retention.ms"), &retention_ms) && retention_ms >= 0;
     if (slice_equal_str(admin_setting_value(settings, "message.timestamp.type"), "LogAppendTime"))
         writer_bytes(warnings, SLICE_LITERAL("\nIts timestamp would be replaced: the topic has message.timestamp.type=LogAppendTime."));
-    else if (expires && env_wall_ms(client_env(job->client)) - timestamp > retention_ms)
+    else if (expires && env_wall_ms(client_env(job->client)) - timestamp > retention_ms && !admin_retains_by_arrival(job->client, topic))
         writer_bytes(warnings,
                      arena_printf(job->arena, "\nIt may be deleted soon: its timestamp is %s, and the topic keeps records for %s.",
                                   units_time_text(job->arena, timestamp), units_duration_text(job->arena, retention_ms)));

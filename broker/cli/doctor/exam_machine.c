@@ -24,6 +24,7 @@ void exam_config(struct findings *exam, int32_t node, const struct api_versions_
         const struct api_versions_response_skiff_findings *found = &facts->skiff_findings[i];
         enum problem_id id = found->kind == CONFIG_ALLOWS_FAULTS     ? PROBLEM_FAULTS
                              : found->kind == CONFIG_UNLIMITED_LINKS ? PROBLEM_LINK_LIMITS
+                             : found->kind == CONFIG_DISAGREES       ? PROBLEM_OTHER_SETTING
                              : found->kind < CONFIG_IGNORED          ? PROBLEM_PORT
                                                                      : PROBLEM_IGNORED_SETTING;
         if (found->kind == CONFIG_PORT_AS_EXPECTED)

@@ -31,6 +31,7 @@ struct group_options {
     int64_t number; /* of the reset: an offset, a number of records, a time or a duration in ms */
     bool is_offset_or_time;                      /* a number that no log has reached may be milliseconds since 1970 */
     bool takes_share_groups, is_new_share_group; /* for `skiff group reset` */
+    bool refuses_future;                         /* a time that has not come yet, which Kafka's tool takes for the end */
 };
 
 #define GROUP_STATE_NAMES "PreparingRebalance, CompletingRebalance, Stable, Dead, Empty, Assigning, Reconciling and NotReady"

@@ -150,6 +150,8 @@ static bool aim_at(struct reset *reset, int64_t timestamp)
 static bool aim_at_time(struct reset *reset, int64_t time_ms)
 {
     const char *note = units_future_note(reset->rows.arena, time_ms, env_wall_ms(client_env(reset->client)));
+    if (note && reset->options->refuses_future && !MUTANT("reset_accepts_future"))
+        return !cli_failed(&reset->options->command, "%s. The group would skip all records; if you want that, use --to latest", note);
     if (note) cli_note(&reset->options->command, "%s", note);
     if (!aim_at(reset, max_i64(time_ms, 0)) || !ask_offsets(reset, OFFSETS_LATEST)) return false;
     for (size_t i = 0; i < reset->rows.count; i++)

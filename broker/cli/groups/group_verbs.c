@@ -66,7 +66,8 @@ static bool parse_reset_target(struct tool *tool, const char *text, struct group
 static bool translate_reset_options(struct tool *tool, struct slice *group, struct group_options *to)
 {
     const struct group_verb_options *options = tool->user;
-    *to = (struct group_options){.command = {.name = tool->command.name}, .groups = group, .group_count = 1, .takes_share_groups = true};
+    *to = (struct group_options){
+        .command = {.name = tool->command.name}, .groups = group, .group_count = 1, .takes_share_groups = true, .refuses_future = true};
     if (!tool_needs_one_of(tool, "--to --shift-by --from-file") || !parse_topic_scopes(tool, options->topics.at, options->topics.count, to))
         return false;
     to->value[GROUP_OPTION_FROM_FILE] = tool_value(tool, "--from-file");

@@ -89,8 +89,8 @@ static bool is_link_verb_confirmed(const struct link_run *run)
                        : cli_has(run->command, "delete")   ? "forget the link, and stop watching its source"
                                                            : NULL;
     return !what || cli_count(run->command, "--dry-run --with-copies") ||
-           confirm_on_terminal(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what, run->selection.name,
-                               run->view.link->source, run->view.topic_count);
+           confirm(run->command, run->client, "%s: link %s from %s, %zu topic(s)", what, run->selection.name, run->view.link->source,
+                   run->view.topic_count);
 }
 
 /* The verdicts rely on what a link stores only from this level on. A cluster of release 0.3.0 may still run below it. */

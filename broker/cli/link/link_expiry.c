@@ -84,16 +84,16 @@ static bool has_batch_expired(struct link_expiry *expiry, const struct record_ba
     return is_expired;
 }
 
-/* Reads what the source has below the copy's start, up to the first record that it has to keep. Compaction may have left none there. */
-static bool has_expired_by_records(struct link_run *run, struct link_expiry *expiry, int32_t partition)
+/* Reads what the source has between `from` and the copy's start, up to the first record that it has to keep. Compaction may have left none
+ * there. */
+static bool has_expired_by_records(struct link_run *run, struct link_expiry *expiry, int32_t partition, int64_t from, int64_t oldest_ms)
 {
     int64_t start = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->starts, OFFSETS_EARLIEST});
     if (start < 0 || start == INT64_MAX) return false;
     int64_t end = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->ends, OFFSETS_LATEST});
     if (end < 0) return false;
-    struct link_range lacking = {start, min_i64(end, expiry->topic->rows[partition]->log_start)};
+    struct link_range lacking = {max_i64(start, from), min_i64(end, expiry->topic->rows[partition]->log_start)};
     struct batch_reader reader = {&run->source, {expiry->topic->name, partition, lacking.start}, .end = lacking.end, .skips_deleted = true};
-    int64_t oldest_ms = oldest_kept_ms(run, expiry->retention);
     bool is_expired = true;
     while (is_expired && batch_reader_next(&reader))
         is_expired = !has_records(&reader.batch) || has_batch_expired(expiry, &reader.batch, lacking, oldest_ms);
@@ -110,10 +110,12 @@ static bool has_expired_by_age(struct link_run *run, struct link_expiry *expiry,
     struct age_question young = {&run->source, &expiry->at_source, oldest_kept_ms(run, expiry->retention)};
     int64_t first = first_offset_since(run, expiry, partition, young);
     int64_t start = expiry->topic->rows[partition]->log_start;
-    if (first < start) return false;
+    if (first < start && (first < 0 || young.since_ms == NO_LIMIT)) return false;
+    /* A log knows late arrivals only by their offsets, so compaction may have removed the record at `first`. */
+    if (first < start && !has_expired_by_records(run, expiry, partition, first, NO_LIMIT)) return false;
     /* A lookup passes over records without a timestamp, however young they are. */
     first = first_offset_since(run, expiry, partition, (struct age_question){&run->source, &expiry->with_timestamp, 0});
-    return first < start ? first >= 0 : has_expired_by_records(run, expiry, partition);
+    return first < start ? first >= 0 : has_expired_by_records(run, expiry, partition, 0, young.since_ms);
 }
 
 /* ---- by size ---- */
@@ -195,7 +197,7 @@ bool link_has_expired(struct link_run *run, struct link_expiry *expiry, int32_t 
                       is_copy_full(run, expiry, partition, copied, retention_limit(retention, retention.bytes));
     /* Without a limit by age no record expires, but the source may have none in that range. */
     if (!is_expired && !expiry->doubt && oldest_kept_ms(run, retention) == NO_LIMIT)
-        is_expired = has_expired_by_records(run, expiry, partition);
+        is_expired = has_expired_by_records(run, expiry, partition, 0, NO_LIMIT);
     if (is_expired) expiry->doubt = NULL;
     return is_expired;
 }

@@ -237,6 +237,8 @@ static void print_failover_cost(const struct link_run *run, const struct verdict
             link_wants_topic(before->link, slice_str(name)))
             link_print(run, "%s: this cluster has no copy of that topic, so all its records may be lost", name);
     }
+    if (before->sync && before->sync->lacking_records > 0)
+        link_print(run, "the link's topics lack %lld old record(s) that the source still had", (long long)before->sync->lacking_records);
     link_print(run, "a group that the link has never seen in a topic starts where its auto.offset.reset says: `latest` skips records");
     if (verdict->is_exact) return;
     LINKED_EACH (topic, before) {

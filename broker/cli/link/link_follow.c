@@ -172,8 +172,8 @@ static bool is_plan_still_good(struct link_run *run, const Skiff__LinkChange *ch
 
 static bool carry_out_following(struct link_run *run, const struct verdict *verdict, const Skiff__LinkChange *change)
 {
-    if (!confirm_on_terminal(run->command, run->client, "set aside what was written here: link %s from %s, %zu topic(s)", change->name,
-                             change->link->source, change->n_topics))
+    if (!confirm(run->command, run->client, "set aside what was written here: link %s from %s, %zu topic(s)", change->name,
+                 change->link->source, change->n_topics))
         return false;
     if (!is_plan_still_good(run, change) || !link_offsets_commit_and_cut(run, &run->own, verdict, change, NOT_FOLLOWED)) return false;
     admin_await_metadata(run->client);

@@ -27,7 +27,9 @@ static bool list_kafka_voters(struct migration *migration, const struct voters_r
 static bool read_kafka_metadata(struct migration *migration, Skiff__Handover *own)
 {
     const struct migrated_dir *dir = &migration->dirs[0];
-    const struct adoption_defaults defaults = {dir->meta.cluster_id, config_text(&migration->config, CONFIG_MIN_INSYNC_REPLICAS),
+    bool names_min_isr = config_is_set(&migration->config, CONFIG_MIN_INSYNC_REPLICAS);
+    const struct adoption_defaults defaults = {dir->meta.cluster_id,
+                                               names_min_isr ? config_text(&migration->config, CONFIG_MIN_INSYNC_REPLICAS) : NULL,
                                                config_text(&migration->config, CONFIG_LOG_FLUSH_POLICY)};
     struct kraft_log log;
     struct image image;
@@ -53,7 +55,7 @@ static void check_adopted_min_isr(struct migration *migration)
     const char *text = image_configs_get(image_broker_configs(&migration->image, NO_BROKER), "min.insync.replicas");
     int64_t adopted = 0, own = config_number(&migration->config, CONFIG_MIN_INSYNC_REPLICAS);
     if (!migration->handovers.newest->is_min_isr_from_file || !config_has_role(&migration->config, "broker")) return;
-    if (str_parse_i64(slice_str(text), &adopted) && adopted != own)
+    if (str_parse_i64(slice_str(text ? text : "1"), &adopted) && adopted != own)
         findings_refuse(
             &migration->findings,
             "min.insync.replicas is %d here, but %d in the config of node %d: give all nodes the same, and save the files again", (int)own,

@@ -316,7 +316,7 @@ static void adopt_state(struct adoption *adoption, const struct adoption_default
     adopt_features(adoption);
     MAP_FOR_EACH (&kafka->brokers, struct register_broker_record, broker) adopt_broker(adoption, broker);
     MAP_FOR_EACH (&kafka->configs, const struct config_record, record) adopt_config(adoption, record);
-    if (!adoption->has_min_isr) adopt_default(adoption, MIN_ISR, defaults->min_insync_replicas);
+    if (!adoption->has_min_isr && defaults->min_insync_replicas) adopt_default(adoption, MIN_ISR, defaults->min_insync_replicas);
     adopt_default(adoption, "log.flush.policy", defaults->flush_policy);
     adopt_default(adoption, NOTE_BALANCER, NOTE_BALANCER_FOUNDED); /* so the balancer leaves the replicas where they are */
     MAP_FOR_EACH (&kafka->topics, const struct kraft_topic, topic) adopt_topic(adoption, topic);

@@ -14,7 +14,7 @@
 /* What Kafka has in the config of a controller, and Skiff in its metadata. */
 struct adoption_defaults {
     const char *cluster_id;
-    const char *min_insync_replicas; /* counts if Kafka's metadata has none for all brokers */
+    const char *min_insync_replicas; /* counts if Kafka's metadata has none for all brokers; NULL: it is not set */
     const char *flush_policy;
 };
 

@@ -38,7 +38,7 @@ static bool is_node_removal_confirmed(const struct cli_command *command, const s
 {
     struct refusal why;
     struct cluster_view view;
-    if (job->action != NODE_REMOVE || job->is_dry_run || cli_has(command, "--yes") || !confirm_has_terminal()) return true;
+    if (job->action != NODE_REMOVE || job->is_dry_run || cli_has(command, "--yes")) return true;
     struct client *client = client_create(job->bootstrap, NODE_QUESTION_TIMEOUT_MS, &why);
     if (!client) return !cli_refused(command, why);
     bool is_confirmed = view_load(&view, client) || !cli_refused(command, client_refusal(client));
@@ -48,8 +48,8 @@ static bool is_node_removal_confirmed(const struct cli_command *command, const s
     struct slice warning = node ? node_warn_of_vote(&view, node) : SLICE_NULL;
     if (warning.n) cli_note(command, "%.*s", SLICE_ARG(warning));
     if (node)
-        is_confirmed = confirm_on_terminal(command, client, "move %lld replica(s) off node %d%s, and remove it from the cluster",
-                                           (long long)node->replicas, node->id, node->is_voter ? ", take its vote" : "");
+        is_confirmed = confirm(command, client, "move %lld replica(s) off node %d%s, and remove it from the cluster",
+                               (long long)node->replicas, node->id, node->is_voter ? ", take its vote" : "");
     client_destroy(client);
     return is_confirmed;
 }

@@ -184,15 +184,16 @@ static bool consume_without_group(struct consume_run *run)
 /* ---- with a group ---- */
 
 /* No writer can know what the reader of its pipe has handled, and a short output is committed before that reader fails. Lines of JSON
- * are mostly for a copy, so they get the warning beforehand. */
-static void warn_of_piped_commits(const struct consume_run *run)
+ * are mostly for a copy, which must not lose any. */
+static bool check_piped_commits(const struct consume_run *run)
 {
     struct stat output;
-    if (!run->console.is_json || fstat(STDOUT_FILENO, &output) != 0 || !S_ISFIFO(output.st_mode)) return;
-    cli_note(run->console.command,
-             "group %s commits each record that enters the pipe. If the next program fails, the next run skips the records that it has not "
-             "handled. To copy records, leave out --group: skiff produce --records can resume",
-             run->group);
+    if (!run->console.is_json || fstat(STDOUT_FILENO, &output) != 0 || !S_ISFIFO(output.st_mode)) return true;
+    return cli_has(run->console.command, "--yes") ||
+           !cli_failed(run->console.command,
+                       "group %s would commit each record that enters the pipe, even if the next program fails to handle it. To copy "
+                       "records, leave out --group: skiff produce --records can resume. To go on as it is, add --yes",
+                       run->group);
 }
 
 /* Other members may have read the new topic properly, so only the user can decide whether the group goes back. */
@@ -241,8 +242,7 @@ static bool consume_with_group(struct consume_run *run)
     receiver.offset = does_group_begin_at_end(run) ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
     run->lines.follows = !receiver.stops_at_end;
     run->lines.needs_lookups = true;
-    if (!receiver_open(&receiver)) return false;
-    warn_of_piped_commits(run);
+    if (!check_piped_commits(run) || !receiver_open(&receiver)) return false;
     int64_t checked_us = console_now_us();
     bool is_stuck = false;
     while (!is_stuck && wants_more_records(run) && receiver_may_go_on(&receiver)) {
@@ -334,6 +334,7 @@ int command_consume(int argc, char **argv)
          .not_with = "--group"},
         {"--regex", .help = "each TOPIC is a regular expression for whole names", .letter = 'r'},
         {"--group", "GROUP", "go on where this group stopped, and commit what is read", .text = &run.group, .letter = 'g'},
+        {"--yes", NULL, "with --json, commit records also when they only have entered a pipe", .only_with = "--group"},
         RECORD_CHOICE_OPTIONS(&run.choices),
         {"--uncommitted", .help = "also the records of open and aborted transactions"},
         {"--timeout", "DURATION", "fail if records that are there do not come (30s)", .duration_ms = &run.timeout_ms,

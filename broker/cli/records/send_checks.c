@@ -110,6 +110,7 @@ static bool check_timestamp(struct send_checks *checks, int64_t timestamp)
     if (age_ms > checks->before_max_ms || -age_ms > checks->after_max_ms) return refuse_timestamp(checks, timestamp, age_ms > 0);
     if (checks->is_done_with_times || age_ms <= checks->retention_ms) return true;
     checks->is_done_with_times = true;
+    if (admin_retains_by_arrival(checks->access->client, slice_str(checks->access->topic))) return true;
     send_checks_note(
         checks, "its timestamp is %s, and topic %s keeps records for %s, so it may be deleted soon; --timestamp now avoids that",
         units_time_text(&console->arena, timestamp), checks->access->topic, units_duration_text(&console->arena, checks->retention_ms));

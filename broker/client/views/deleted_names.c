@@ -25,7 +25,7 @@ static struct slice name_deleted_topics(struct client *client, const struct dele
 
 struct deleted_names deleted_names_ask(struct client *client, int32_t broker_id)
 {
-    const struct delete_topics_response *list = deleted_topics_ask(client, DELETED_LIST, UUID_ZERO);
+    const struct delete_topics_response *list = deleted_topics_ask(client, DELETED_LIST, UUID_ZERO, NULL);
     return (struct deleted_names){.all = name_deleted_topics(client, list, DELETED_ALL, broker_id),
                                   .offline = name_deleted_topics(client, list, DELETED_OFFLINE, broker_id),
                                   .only_on_broker = name_deleted_topics(client, list, DELETED_ONLY_ON_BROKER, broker_id)};

@@ -53,6 +53,15 @@ enum kafka_error group_lag_load(struct client *client, const struct describe_gro
     return KAFKA_NONE;
 }
 
+void group_lag_leave_out_overdue(struct group_lag *lag)
+{
+    for (struct group_row *row = lag->rows.at; row < lag->rows.at + lag->rows.count; row++) {
+        if (!row->is_overdue || group_lag_of_row(row) == ROW_UNKNOWN) continue;
+        lag->records -= group_lag_of_row(row);
+        row->committed = row->end;
+    }
+}
+
 /* ---- the brokers' history ---- */
 
 int64_t history_value_at(const struct api_versions_response_skiff_history *series, int64_t minute)

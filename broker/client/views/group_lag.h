@@ -39,6 +39,8 @@ struct group_lag {
 /* `topic` NULL: all. Returns a Kafka error. */
 enum kafka_error group_lag_load(struct client *client, const struct describe_groups_response_groups *group, const char *topic,
                                 struct group_lag *lag);
+/* Treats the offsets as caught up that the cluster keeps only because their records are unread. Nobody is waiting for those. */
+void group_lag_leave_out_overdue(struct group_lag *lag);
 /* Where the group is in the row's log, and how many offsets follow. ROW_UNKNOWN if the leader has not responded. */
 int64_t group_position_of_row(const struct group_row *row);
 int64_t group_lag_of_row(const struct group_row *row);

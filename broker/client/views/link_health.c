@@ -132,6 +132,8 @@ struct link_health link_health_of(const struct link_view *view, struct arena *ar
         LINKED_EACH (topic, view)
             if ((link_lag_of(topic).state == LINK_STUCK) == is_stuck && !linked_is_all_own(topic->linked))
                 add_topic_health(&health, view, topic, arena);
+    for (size_t i = 0; view->sync && i < view->sync->n_lacks; i++) add_health_reason(&health, LINK_UNHEALTHY, view->sync->lacks[i]);
+    if (view->sync && health.loss_records >= 0) health.loss_records += view->sync->lacking_records;
     judge_group_offsets(&health, view, arena);
     health.may_lack_topics = view->sync && view->sync->n_problems > 0;
     if (copied_count > health.dropped_count) return health;
@@ -168,6 +170,7 @@ void link_put_json(const struct link_view *view, struct json *json, struct arena
     link_view_put_json(view, json, arena);
     json_put_text(json, "health", slice_str(link_fitness_name(health.fitness)));
     json_put_known(json, "failover_loss_ms", health.loss_ms);
+    json_put_known(json, "failover_loss_records", health.loss_records);
     json_put_texts(json, "reasons", health.reasons.first, min_size(health.reasons.count, LINK_LINES_MAX));
     json_put_texts(json, "warnings", health.warnings.first, min_size(health.warnings.count, LINK_LINES_MAX));
     json_put_texts(json, "ahead_of", view->ahead ? (const char *const *)view->ahead->topics : NULL,

@@ -165,6 +165,7 @@ static void check_group(struct findings *findings, struct slice name, struct gro
     if (text) findings_add(findings, PROBLEM_REBALANCES, FINDING_NO_NODE, "group %.*s %s", shown_length(name), name.p, text)->group = name;
     if (text) mark = arena_mark(client_arena(client));
     if (!error && !group_lag_load(client, described.group, NULL, &lag)) {
+        group_lag_leave_out_overdue(&lag);
         group_lag_judge(client, &lag, &survey->budget);
         survey->checked += lag.unjudged == 0 || lag.verdict == VERDICT_BEHIND;
         if (lag.verdict == VERDICT_BEHIND && (survey->behind++ == 0 || lag.records > survey->worst.records)) {
@@ -206,6 +207,21 @@ static void check_groups(struct findings *findings, int64_t time_ms)
                       "groups are not checked beyond %zu of them, for lack of a response, a commit, permission or time", survey.checked);
 }
 
+static void check_dead_letters(struct findings *findings, const struct cluster_view *view)
+{
+    struct group_rows rows = {.arena = client_arena(findings->client)};
+    int64_t count = 0;
+    for (const struct view_partition *partition = view->partitions; partition < view->partitions + view->partition_count; partition++)
+        if (slice_equal_str(partition->topic, DEAD_LETTER_TOPIC) && partition->leader != NO_LEADER)
+            group_rows_add(&rows, partition->topic, partition->index)->leader = partition->leader;
+    if (rows.count > 0) group_measure_logs(findings->client, &rows);
+    for (size_t i = 0; i < rows.count; i++) count += max_i64(group_lag_of_row(&rows.at[i]), 0);
+    if (count > 0)
+        findings_add(findings, PROBLEM_DEAD_LETTERS, FINDING_NO_NODE, "share groups have given up on %lld record%s", (long long)count,
+                     count == 1 ? "" : "s")
+            ->topic = SLICE_LITERAL(DEAD_LETTER_TOPIC);
+}
+
 /* ---- links ---- */
 
 void findings_check_link(struct findings *findings, const struct link_view *view)
@@ -216,9 +232,9 @@ void findings_check_link(struct findings *findings, const struct link_view *view
         findings_add(findings, PROBLEM_LINK_STUCK, FINDING_NO_NODE, "link %s is stuck", view->link->name);
     else if (lag.least_ms > LINK_LAG_ALERT_MS || (sync && sync->offsets_age_ms > LINK_OFFSETS_ALERT_MS))
         findings_add(findings, PROBLEM_LINK_BEHIND, FINDING_NO_NODE, "link %s is behind", view->link->name);
-    else if (sync && sync->n_problems > 0 && !link_has_ended(view->link))
+    else if (sync && sync->n_problems + sync->n_lacks > 0 && !link_has_ended(view->link))
         findings_add(findings, PROBLEM_LINK_BEHIND, FINDING_NO_NODE, "link %s does not copy everything: %s", view->link->name,
-                     sync->problems[0]);
+                     sync->n_problems ? sync->problems[0] : sync->lacks[0]);
     if (sync && sync->source_growth > 0)
         findings_add(findings, PROBLEM_LINK_SOURCE_GROWS, FINDING_NO_NODE,
                      "link %s has ended, but the source has grown by %lld offsets that are not here", view->link->name,
@@ -271,6 +287,7 @@ void findings_check_cluster(struct findings *findings, const struct cluster_view
         return;
     }
     check_groups(findings, groups_ms);
+    check_dead_letters(findings, view);
     if (!view->is_denied) check_tables(findings);
     if (!view->is_denied) check_links(findings); /* last, because it changes the client's timeout */
 }

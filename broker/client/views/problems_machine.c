@@ -151,6 +151,9 @@ static void check_node_records(struct findings *findings, int32_t id, const stru
         findings_add(findings, PROBLEM_TABLE_BEHIND, id,
                      "node %d leads partitions (%d) of which the table lacks more than half of iceberg.hold.bytes", id,
                      facts->skiff_table_partitions_behind);
+    if (facts->skiff_waiting_dead_letters > 0)
+        findings_add(findings, PROBLEM_LETTERS_WAIT, id, "node %d cannot write dead letters of share groups (%lld)", id,
+                     (long long)facts->skiff_waiting_dead_letters);
     if (facts->skiff_set_aside_logs > 0)
         findings_add(findings, PROBLEM_SET_ASIDE, id,
                      "node %d has set aside records that may have been acknowledged, and that their partition lacks (%d logs)", id,

@@ -4,6 +4,7 @@
 #include "broker/client/views/table_list.h"
 #include "common/array.h"
 #include "common/checked.h"
+#include "common/config/config_rules.h"
 #include "common/config/topic_config.h"
 #include "common/str.h"
 #include "proto/codec_build.h"
@@ -19,12 +20,13 @@
 
 static const enum topic_config DELETING_KEYS[] = {TOPIC_CONFIG_CLEANUP_POLICY,      TOPIC_CONFIG_RETENTION_MS,
                                                   TOPIC_CONFIG_RETENTION_BYTES,     TOPIC_CONFIG_MIN_COMPACTION_LAG_MS,
-                                                  TOPIC_CONFIG_DELETE_RETENTION_MS, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE};
+                                                  TOPIC_CONFIG_DELETE_RETENTION_MS, TOPIC_CONFIG_REMOTE_STORAGE_ENABLE,
+                                                  TOPIC_CONFIG_RETENTION_BY_ARRIVAL};
 
 /* What the settings of a topic keep. A limit that its cleanup.policy does not apply is NO_LIMIT. */
 struct keeping {
     int64_t ms, bytes, uncompacted_ms, tombstone_ms;
-    bool is_tiered;
+    bool is_tiered, is_by_arrival;
 };
 
 /* A topic whose settings become stricter. */
@@ -126,12 +128,12 @@ static struct keeping keeping_of(const struct slice *values)
 {
     bool deletes = str_list_has(values[TOPIC_CONFIG_CLEANUP_POLICY], SLICE_LITERAL("delete"));
     bool compacts = str_list_has(values[TOPIC_CONFIG_CLEANUP_POLICY], SLICE_LITERAL("compact"));
-    struct slice tiering = str_trim(values[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]);
     return (struct keeping){.ms = keeping_limit(values, TOPIC_CONFIG_RETENTION_MS, deletes),
                             .bytes = keeping_limit(values, TOPIC_CONFIG_RETENTION_BYTES, deletes),
                             .uncompacted_ms = keeping_limit(values, TOPIC_CONFIG_MIN_COMPACTION_LAG_MS, compacts),
                             .tombstone_ms = keeping_limit(values, TOPIC_CONFIG_DELETE_RETENTION_MS, compacts),
-                            .is_tiered = tiering.n == strlen("true") && strncasecmp((const char *)tiering.p, "true", tiering.n) == 0};
+                            .is_tiered = topic_flag_is_on(values[TOPIC_CONFIG_REMOTE_STORAGE_ENABLE]),
+                            .is_by_arrival = topic_flag_is_on(values[TOPIC_CONFIG_RETENTION_BY_ARRIVAL])};
 }
 
 /* A setting that is not described has its default. */
@@ -154,7 +156,7 @@ static unsigned causes_of(const struct stricter_topic *topic)
 {
     const struct keeping *before = &topic->before, *after = &topic->after;
     unsigned causes = 0;
-    if (after->ms < before->ms) causes |= LOSS_BY_AGE;
+    if (after->ms < before->ms || (before->is_by_arrival && !after->is_by_arrival && after->ms != NO_LIMIT)) causes |= LOSS_BY_AGE;
     if (after->ms < before->ms && after->ms < BRIEF_RETENTION_MS) causes |= LOSS_AT_ONCE;
     if (after->bytes < before->bytes) causes |= LOSS_BY_SIZE;
     if (after->uncompacted_ms < before->uncompacted_ms || after->tombstone_ms < before->tombstone_ms) causes |= LOSS_BY_COMPACTION;

@@ -1,15 +1,22 @@
 #include "broker/coordinators/groups/group_coordinator.h"
 
 #include "broker/coordinators/groups/group_image.h"
+#include "broker/coordinators/groups/log_ranges.h"
+#include "broker/coordinators/groups/overdue_groups.h"
 #include "broker/coordinators/runtime/snapshot_policy.h"
 
 #include "common/assert.h"
 #include "common/checked.h"
 #include "common/limits.h"
 #include "common/mem.h"
+#include "controller/metadata/cluster_settings.h"
 #include "controller/metadata/image_losses.h"
+#include "controller/metadata/safe_defaults.h"
 
 #define NO_OFFSET (-1)
+
+#define EVICTION_PAUSE_US 1000000 /* the memory is free only when the tombstones are committed */
+#define EVICTION_PARTS    16      /* of the pool, one is freed at a time */
 
 struct group_coordinator {
     struct coordinator_shell shell;
@@ -18,6 +25,9 @@ struct group_coordinator {
     struct pool pool;
     uint64_t closed_epochs[GROUP_KINDS]; /* what shards have counted that are gone */
     int64_t snapshot_bytes_min;
+    struct log_ranges *ranges; /* NULL until an offset is overdue */
+    struct env_timer eviction;
+    int64_t evicted_us;
 };
 
 /* What an office holds. */
@@ -83,7 +93,51 @@ static void step(struct office *office, struct group_event *event, int64_t now_u
     event->wall_ms = env_wall_ms(office->shell->env);
     group_shard_step(shard_in(office), event, &actions);
     if (actions.lacks_memory && event->type == GROUP_EVENT_REQUEST) tell_group_lacks_memory(office, event->request->group_id);
+    if (actions.wants_memory && groups_of(office)->config.may_have_record)
+        env_timer_set(office->shell->env, &groups_of(office)->eviction, max_i64(now_us, groups_of(office)->evicted_us + EVICTION_PAUSE_US));
     take_actions(office, &actions, now_us);
+}
+
+/* ---- overdue offsets ----------------------------------------------------------------------------------------------- */
+
+static void on_log_ranges(void *user, int64_t now_us)
+{
+    struct group_coordinator *c = user;
+    uint32_t at = 0;
+    for (struct office *office; (office = shell_next_office(&c->shell, &at));)
+        step(office, &(struct group_event){.type = GROUP_EVENT_LOGS_KNOWN}, now_us);
+}
+
+static bool may_have_record(void *user, const struct known_topic *topic, int32_t partition, int64_t offset)
+{
+    struct group_coordinator *c = user;
+    if (!c->ranges) c->ranges = log_ranges_create(replica_manager_network(c->shell.replicas), on_log_ranges, c);
+    return log_ranges_may_contain(c->ranges, topic->id, partition, offset);
+}
+
+static void follow_offsets_retention(struct group_coordinator *c)
+{
+    struct offsets_retention retention = offsets_retention_in_force(c->shell.image, c->image.config);
+    c->config.offsets_retention_ms = retention.ms;
+    c->config.may_have_record = retention.keeps_unread ? may_have_record : NULL;
+}
+
+static void on_eviction_timer(struct env_timer *timer, int64_t now_us)
+{
+    struct group_coordinator *c = CONTAINER_OF(timer, struct group_coordinator, eviction);
+    struct overdue_groups overdue = {.wall_ms = env_wall_ms(c->shell.env)};
+    uint32_t at = 0;
+    c->evicted_us = now_us;
+    for (struct office *office; (office = shell_next_office(&c->shell, &at));) overdue_groups_add(&overdue, shard_in(office), office);
+    overdue_groups_keep_oldest(&overdue, c->pool.size / EVICTION_PARTS);
+    if (overdue.count > 0)
+        log_line(env_logger(c->shell.env), LOG_WARN, "groups",
+                 "memory for groups is short, so %zu groups lose their offsets, though they have unread records. None has been used for "
+                 "offsets.retention.minutes, and the oldest is %.*s. To keep such groups, raise the node's memory limit",
+                 overdue.count, (int)min_size(overdue.items[0].group->id.n, CLIENT_ID_MAX), (const char *)overdue.items[0].group->id.p);
+    for (size_t i = 0; i < overdue.count; i++)
+        step(overdue.items[i].user, &(struct group_event){.type = GROUP_EVENT_EVICT, .group_id = overdue.items[i].group->id}, now_us);
+    mem_free(overdue.items);
 }
 
 /* ---- what the shell calls ------------------------------------------------------------------------------------------ */
@@ -195,7 +249,6 @@ static struct group_config config_of(const struct config *config)
         .group_max_session_timeout_ms = (int32_t)config_number(config, CONFIG_GROUP_MAX_SESSION_TIMEOUT_MS),
         .offset_metadata_max_bytes = (int32_t)config_number(config, CONFIG_OFFSET_METADATA_MAX_BYTES),
         .offsets_commit_timeout_ms = (int32_t)config_number(config, CONFIG_OFFSETS_COMMIT_TIMEOUT_MS),
-        .offsets_retention_ms = config_number(config, CONFIG_OFFSETS_RETENTION_MINUTES) * 60000,
         .offsets_retention_check_interval_ms = config_number(config, CONFIG_OFFSETS_RETENTION_CHECK_INTERVAL_MS),
     };
 }
@@ -212,6 +265,9 @@ struct group_coordinator *group_coordinator_create(struct env *env, const struct
     c->pool.size = config_budget(config, BUDGET_GROUP_BYTES);
     env_budgets(c->shell.env)->pools[BUDGET_GROUP_BYTES] = &c->pool;
     group_image_init(&c->image, image, config, &c->config);
+    c->config.user = c;
+    follow_offsets_retention(c);
+    env_timer_init(&c->eviction, on_eviction_timer);
     c->snapshot_bytes_min = config_number(config, CONFIG_OFFSETS_TOPIC_SNAPSHOT_MIN_BYTES);
     return c;
 }
@@ -228,6 +284,7 @@ static void tell_topic_deleted(struct group_coordinator *c, const struct image_t
 void group_coordinator_apply(struct group_coordinator *c, const struct image_delta *delta, int64_t now_us)
 {
     group_image_apply(&c->image, delta);
+    follow_offsets_retention(c);
     shell_apply(&c->shell, delta, now_us);
     for (uint32_t i = 0; i < delta->topics_removed.count; i++) tell_topic_deleted(c, delta->topics_removed.items[i], now_us);
     uint32_t at = 0;
@@ -239,7 +296,13 @@ void group_coordinator_apply(struct group_coordinator *c, const struct image_del
         step(office, &(struct group_event){.type = GROUP_EVENT_LOG_LOSS}, now_us);
 }
 
-void group_coordinator_stop(struct group_coordinator *c, int64_t now_us) { shell_stop(&c->shell, now_us); }
+void group_coordinator_stop(struct group_coordinator *c, int64_t now_us)
+{
+    shell_stop(&c->shell, now_us);
+    env_timer_clear(c->shell.env, &c->eviction);
+    log_ranges_destroy(c->ranges);
+    c->ranges = NULL;
+}
 
 void group_coordinator_destroy(struct group_coordinator *c)
 {

@@ -74,11 +74,11 @@ void queue_look_at_settings(struct queue *queue)
         .delivery_limit = group_settings_number(image, config, group, GROUP_CONFIG_SHARE_DELIVERY_COUNT_LIMIT),
         .locks_max = group_settings_number(image, config, group, GROUP_CONFIG_SHARE_PARTITION_MAX_RECORD_LOCKS),
         .lock_ms = group_settings_number(image, config, group, GROUP_CONFIG_SHARE_RECORD_LOCK_DURATION_MS),
+        .backoff_ms = group_settings_number(image, config, group, GROUP_CONFIG_SHARE_DELIVERY_BACKOFF_MS),
         .may_renew = group_settings_is(image, group, GROUP_CONFIG_SHARE_RENEW_ACKNOWLEDGE_ENABLE, "true"),
-        .has_dead_letters = image_feature_level(image, FEATURE_SHARE) >= 2 &&
-                            !group_settings_is(image, group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME, ""),
+        .has_dead_letters = queue_has_letter_topic(queue, topic),
     };
-    bool is_committed = group_settings_is(image, group, GROUP_CONFIG_SHARE_ISOLATION_LEVEL, "read_committed");
+    bool is_committed = group_settings_reads_committed(image, config, group);
     bool heeds_headers = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_HEADERS_ENABLE);
     int64_t delay_ms = topic_own_number(topic, TOPIC_CONFIG_SHARE_DELAY_MS);
     if (queue->rules.has_dead_letters != had_dead_letters) queue_drop_chunk(queue);

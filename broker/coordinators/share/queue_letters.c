@@ -1,6 +1,6 @@
 /* Writes a dead letter for each record that was rejected or has used up its deliveries (KIP-1191), and then archives the record. A letter
- * may be written twice. If the settings or the topic refuse it for good, the record is archived without one, as in Kafka, and the log names
- * its offset. See queues_internal.h. */
+ * may be written twice. If the settings or the topic refuse it, it waits until somebody repairs that. Only without
+ * errors.deadletterqueue.required the record is then archived without a letter, as in Kafka. See queues_internal.h. */
 #include "broker/coordinators/share/queues_internal.h"
 
 #include "broker/cluster/group_settings.h"
@@ -8,17 +8,41 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/mutant.h"
+#include "controller/metadata/features.h"
+#include "controller/metadata/safe_defaults.h"
 #include "proto/api.h"
+#include "proto/records/delay_header.h"
 #include "proto/records/record_batch.h"
 
 #define LETTERS_MAX        1000
 #define LETTERS_BYTES      (256 << 10) /* a batch ends at the first letter beyond this */
 #define LETTERS_PAUSE_US   200000
+#define REFUSED_PAUSE_US   1000000
+#define LETTERS_STUCK_US   10000000
 #define LETTERS_TIMEOUT_MS 10000
 #define LETTERS_VERSION    9 /* of Produce */
 
+static bool has_own_letter_topic(const struct queue *queue)
+{
+    const struct image *image = queue->queues->options.image;
+    return image_feature_level(image, FEATURE_SHARE) >= 2 &&
+           !group_settings_is(image, queue->key.group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME, "");
+}
+
+static bool are_letters_required(const struct queue *queue)
+{
+    return setting_number_in_force(queue->queues->options.image, queue->queues->options.config, CONFIG_ERRORS_DEADLETTERQUEUE_REQUIRED);
+}
+
+/* A record of the default topic stays there anyway. A letter about it could be rejected in its turn, and so on without end. */
+bool queue_has_letter_topic(const struct queue *queue, const struct image_topic *source)
+{
+    return has_own_letter_topic(queue) || (are_letters_required(queue) && strcmp(source->name, DEAD_LETTER_TOPIC) != 0);
+}
+
 static struct slice letter_topic_name(const struct queue *queue)
 {
+    if (!has_own_letter_topic(queue)) return SLICE_LITERAL(DEAD_LETTER_TOPIC);
     return slice_str(group_settings_text(queue->queues->options.image, queue->key.group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME));
 }
 
@@ -33,6 +57,8 @@ static void end_letters(struct queue *queue)
 {
     share_window_archive(&queue->window, queue->letters.span.first, queue->letters.span.last);
     queue->letters.size = LETTERS_MANY;
+    queue->letters.is_refused = false;
+    queue->letters.began_us = 0;
     queue_wake(queue);
 }
 
@@ -47,6 +73,21 @@ static void give_up_letters(struct queue *queue, const char *why)
                      image_topic_by_id(queues->options.image, queue->key.topic_id)->name, queue->key.partition,
                      SLICE_ARG(letter_topic_name(queue)), why);
     end_letters(queue);
+}
+
+static void on_letters_refused(struct queue *queue, const char *why)
+{
+    struct queues *queues = queue->queues;
+    if (!are_letters_required(queue) || MUTANT("share_drops_refused_letters")) {
+        give_up_letters(queue, why);
+        return;
+    }
+    log_line_limited(env_logger(queues->env), &queues->letter_log, env_now_us(queues->env), "dead letters that wait", "queues",
+                     "share group %.*s cannot write dead letters for %s-%d to '%.*s', so they wait: %s", SLICE_ARG(queue->key.group),
+                     image_topic_by_id(queues->options.image, queue->key.topic_id)->name, queue->key.partition,
+                     SLICE_ARG(letter_topic_name(queue)), why);
+    queue->letters.is_refused = true;
+    queue->letters.pause_until_us = env_now_us(queues->env) + REFUSED_PAUSE_US;
 }
 
 /* ---- the batch ---- */
@@ -121,7 +162,7 @@ static void on_letters_produced(struct peer_call *call, const void *message, int
     else if (kafka_error_is_retriable(error))
         pause_letters(queue);
     else
-        give_up_letters(queue, kafka_error_name(error));
+        on_letters_refused(queue, kafka_error_name(error));
 }
 
 /* `batches` has the originals, or is empty. */
@@ -148,7 +189,8 @@ static void send_letters(struct queue *queue, struct slice batches)
     const struct produce_request request = {.acks = -1, .timeout_ms = LETTERS_TIMEOUT_MS / 2, .topic_data = &data, .topic_data_count = 1};
     letters->produce = (struct peer_call){
         .api_key = API_PRODUCE, .api_version = LETTERS_VERSION, .timeout_ms = LETTERS_TIMEOUT_MS, .done = on_letters_produced};
-    letters->produce.needs_principal = queue->queues->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0;
+    letters->produce.needs_principal =
+        has_own_letter_topic(queue) && queue->queues->options.config->values[CONFIG_AUTHORIZER_CLASS_NAME].text.n > 0;
     if (!peer_send(queue->queues->peers, &letters->produce, topic->partitions[partition.index].leader, &request)) pause_letters(queue);
     buf_unref(batch);
 }
@@ -168,6 +210,7 @@ static const char *letter_topic_flaw(const struct queue *queue, const struct ima
 {
     const struct config *config = queue->queues->options.config;
     struct slice name = letter_topic_name(queue), prefix = slice_str(config_text(config, CONFIG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX));
+    if (!has_own_letter_topic(queue)) return NULL;
     if (name.n < prefix.n || !slice_equal(slice_make(name.p, prefix.n), prefix))
         return "its name does not begin with errors.deadletterqueue.topic.name.prefix";
     if (topic)
@@ -190,22 +233,30 @@ void queue_write_letters(struct queue *queue, int64_t now_us)
     const struct image_topic *topic = letter_topic(queue);
     const char *flaw = letter_topic_flaw(queue, topic);
     letters->span = *span;
+    if (letters->began_us == 0) letters->began_us = now_us;
     if (!queue->rules.has_dead_letters)
         end_letters(queue);
     else if (flaw)
-        give_up_letters(queue, flaw);
+        on_letters_refused(queue, flaw);
     else if (!topic) {
         options->create_topic(options->user, letter_topic_name(queue));
         pause_letters(queue);
     } else {
         letters->span.last = min_i64(span->last, span->first + (letters->size == LETTERS_MANY ? LETTERS_MAX - 1 : 0));
-        if (letters->size != LETTERS_BARE &&
+        /* All groups share the default topic, so its readers must not get their records. */
+        if (letters->size != LETTERS_BARE && has_own_letter_topic(queue) &&
             group_settings_is(options->image, queue->key.group, GROUP_CONFIG_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE, "true"))
             queue_read_start(queue, &letters->read, (struct read_wish){.offset = span->first, .bytes_max = LETTERS_BYTES},
                              on_originals_read);
         else
             send_letters(queue, SLICE_LITERAL(""));
     }
+}
+
+int64_t queue_count_waiting_letters(const struct queue *queue, int64_t now_us)
+{
+    bool is_stuck = queue->letters.is_refused || (queue->letters.began_us > 0 && now_us - queue->letters.began_us > LETTERS_STUCK_US);
+    return queue->phase == QUEUE_SERVING && is_stuck ? share_window_count_archiving(&queue->window) : 0;
 }
 
 void queue_cancel_letters(struct queue *queue)

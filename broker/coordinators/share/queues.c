@@ -102,6 +102,13 @@ void queues_destroy(struct queues *queues)
 struct state_caller *queues_states(struct queues *queues) { return &queues->states; }
 struct peers *queues_peers(struct queues *queues) { return queues->peers; }
 
+int64_t queues_count_waiting_letters(const struct queues *queues)
+{
+    int64_t count = 0;
+    MAP_FOR_EACH (&queues->all, const struct queue, queue) count += queue_count_waiting_letters(queue, env_now_us(queues->env));
+    return count;
+}
+
 void queues_measure(const struct queues *queues, struct metrics *metrics)
 {
     const struct share_counters *c = &queues->counters;
@@ -117,6 +124,7 @@ void queues_measure(const struct queues *queues, struct metrics *metrics)
                   {"dead_letter", queues->letter_count},
                   {"dead_letter_lost", queues->lost_letter_count}};
     metrics_put(metrics, METRIC_SHARE_SESSIONS, map_count(&queues->sessions));
+    metrics_put(metrics, METRIC_SHARE_WAITING_LETTERS, (double)queues_count_waiting_letters(queues));
     metrics_put(metrics, METRIC_SHARE_QUEUES, map_count(&queues->all));
     for (size_t i = 0; i < ARRAY_COUNT(counts); i++) {
         struct slice label = slice_str(counts[i].event);

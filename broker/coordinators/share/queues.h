@@ -34,6 +34,8 @@ void queues_destroy(struct queues *queues);
 struct state_caller *queues_states(struct queues *queues);
 /* For questions to the leaders of partitions. */
 struct peers *queues_peers(struct queues *queues);
+/* Dead letters that cannot be written at present. */
+int64_t queues_count_waiting_letters(const struct queues *queues);
 struct metrics;
 void queues_measure(const struct queues *queues, struct metrics *metrics);
 

@@ -73,7 +73,8 @@ struct queue_letters {
     struct queue_read *read;
     struct peer_call produce;
     int64_t pause_until_us;
-    bool had_copy;
+    int64_t began_us; /* the first attempt to write them; 0: there are none */
+    bool had_copy, is_refused;
     enum { LETTERS_MANY, LETTERS_SINGLE, LETTERS_BARE } size; /* smaller each time that the topic finds them too large */
 };
 
@@ -135,7 +136,10 @@ void work_on_queue(struct queue *queue, int64_t now_us);
 void queue_serve_fetchers(struct queue *queue, int64_t now_us);
 void queue_drop_chunk(struct queue *queue);
 
+/* Whether the group writes dead letters for records of `source`. */
+bool queue_has_letter_topic(const struct queue *queue, const struct image_topic *source);
 void queue_write_letters(struct queue *queue, int64_t now_us);
+int64_t queue_count_waiting_letters(const struct queue *queue, int64_t now_us);
 void queue_cancel_letters(struct queue *queue);
 
 /* ---- sessions and calls (share_session.c, share_call.c) ---- */

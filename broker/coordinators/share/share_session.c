@@ -42,7 +42,7 @@ void share_session_close(struct share_session *session)
     MAP_FOR_EACH (&session->entries, const struct session_entry, entry)
         if (entry->queue && entry->queue->phase == QUEUE_SERVING) {
             queue_look_at_settings(entry->queue);
-            share_window_release(&entry->queue->window, &entry->queue->rules, session->member);
+            share_window_release(&entry->queue->window, &entry->queue->rules, session->member, env_now_us(session->queues->env) / 1000);
         }
     destroy_share_session(session);
 }

@@ -17,8 +17,8 @@ const UNITS = { ms: 'milliseconds', seconds: 'seconds', minutes: 'minutes', hour
 /** The unit that a setting's name has. @type {(setting: string) => string | undefined} */
 const unitOf = (setting) => Object.entries(UNITS).find(([ending]) => setting.endsWith(`.${ending}`))?.[1];
 
-/** Settings that delete records are refused until the box is ticked. @type {(deletes?: string) => {'keep-records': boolean}} */
-export const keepRecords = (deletes) => ({ 'keep-records': !deletes });
+/** Settings that delete records are refused until the box is ticked. @type {(deletes?: string) => {yes: boolean}} */
+export const keepRecords = (deletes) => ({yes : Boolean(deletes)});
 
 /** The lines of a text area as SETTING=VALUE. @type {(text: string) => string[]} */
 export function settingsOf(text) {

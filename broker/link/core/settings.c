@@ -28,6 +28,7 @@ static const struct copy_rule {
     HELD(MIN_COMPACTION_LAG_MS, LOWER, .policy = "compact", .copies_default = true),
     HELD(MAX_COMPACTION_LAG_MS, LOWER, .policy = "compact"),
     HELD(FILE_DELETE_DELAY_MS, LOWER, .policy = NULL),
+    HELD(RETENTION_BY_ARRIVAL, LATER, .policy = "delete", .order = "true,false"),
     HELD(DISK_PRIORITY, LATER, .order = "normal,low,expendable"),
     HELD(FLUSH_POLICY, LATER, .order = "fsync,node,os"),
     HELD(FLUSH_MESSAGES, HIGHER, .policy = NULL),

@@ -52,6 +52,7 @@ struct topic_progress {
         enum link_state state;
         enum link_fault fault;
         int64_t start, end, high_watermark, stable_end;
+        int64_t bytes;        /* of whole segments */
         int64_t confirmed_us; /* the source had the copy's history at this time; -1: unknown */
     } partitions[];
 };

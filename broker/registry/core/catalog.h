@@ -57,6 +57,7 @@ struct subject_context {
 
 struct catalog {
     int64_t next_offset;
+    int32_t lost_id_max; /* records that were deleted may have given out ids up to this one, in any context */
     struct map subjects, contexts, settings[SETTING_KINDS]; /* by name */
     struct map chains;
     uint64_t seed;

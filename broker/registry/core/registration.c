@@ -1,5 +1,6 @@
 /* Requests that offer a schema: to register it, to look it up, or to ask whether it could be registered. See registry_internal.h. */
 #include "broker/registry/core/registry_internal.h"
+#include "common/checked.h"
 #include "common/str.h"
 
 #define VERSION_PROPERTY "confluent:version" /* in the metadata of a schema that was registered for a certain version */
@@ -288,7 +289,8 @@ static int32_t choose_schema_id(struct rest_call *call, struct offer *offer, jso
     const struct version_link *same = catalog_with_body(call->catalog, call->subject, *body);
     const struct subject_context *context = catalog_context(call->catalog, call->subject);
     if (same && doc_equal(same->version->body, *body)) return same->version->id;
-    if (!context || context->highest_id < INT32_MAX) return context ? context->highest_id + 1 : 1;
+    int32_t highest = max_i32(context ? context->highest_id : 0, call->catalog->lost_id_max);
+    if (highest < INT32_MAX) return highest + 1;
     (void)rest_refuse(call, REGISTRY_NOT_PERMITTED, "There are no more ids: 2147483647 has been given. Use another context.");
     return -1;
 }

@@ -4,7 +4,10 @@
 #include "common/array.h"
 #include "common/checked.h"
 #include "common/mutant.h"
+#include "common/str.h"
 #include "controller/metadata/cordon.h"
+#include "controller/metadata/notes.h"
+#include "controller/metadata/safe_defaults.h"
 #include "proto/api.h"
 #include "proto/codec.h"
 #include "proto/net/dialer.h"
@@ -154,8 +157,8 @@ void schemas_topic_on_image(struct schemas_topic *topic)
 const char *schemas_topic_check_policy(const struct schemas_topic *topic)
 {
     const struct image_topic *known = find_schemas_topic(topic);
-    const char *policy = known ? image_topic_config(topic->image, known, "cleanup.policy", "log.cleanup.policy") : "compact";
-    if (strcmp(policy ? policy : config_text(topic->config, CONFIG_LOG_CLEANUP_POLICY), "compact") != 0)
+    const char *policy = known ? image_configs_get(&known->configs, "cleanup.policy") : "compact";
+    if (strcmp(policy ? policy : setting_text_in_force(topic->image, topic->config, CONFIG_LOG_CLEANUP_POLICY), "compact") != 0)
         return "The topic " SCHEMAS_TOPIC " would delete old schemas: run `skiff configs --alter --topic " SCHEMAS_TOPIC
                " --add-config cleanup.policy=compact`.";
     return NULL;
@@ -280,6 +283,14 @@ static void take_log_end(struct schemas_topic *topic, int64_t end)
         forget_catalog(topic, "this node has not reached it for a long time");
 }
 
+/* Each id has needed a record, so the records below the log's start had no higher ids than that, unless they were imported. */
+static int32_t find_lost_id_max(const struct schemas_topic *topic, int64_t log_start)
+{
+    int64_t deleted = 0;
+    (void)str_parse_i64(slice_str(note_of_broker(topic->image, NO_BROKER, NOTE_SCHEMA_IDS)), &deleted);
+    return (int32_t)min_i64(saturating_add_i64(deleted, log_start), INT32_MAX / 2);
+}
+
 static void on_schemas_offset(struct schemas_topic *topic, const void *message)
 {
     const struct list_offsets_response *response = message;
@@ -294,6 +305,7 @@ static void on_schemas_offset(struct schemas_topic *topic, const void *message)
     } else if (is_good) {
         topic->knows_start = true;
         topic->catalog.next_offset = answer->offset;
+        topic->catalog.lost_id_max = find_lost_id_max(topic, answer->offset);
     }
     step_topic_after(topic, is_good ? 0 : RETRY_US);
 }

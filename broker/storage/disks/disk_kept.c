@@ -1,7 +1,7 @@
 /* Logs of deleted topics that are kept. See disks.h.
  *
  * A kept log has no owner, and stays in `attached`, so that checkpoints and the inventory go on naming it. It gets its topic's hidden name,
- * and its old one again before an undelete attaches it. Checkpoints know logs only by name, so a rename takes three steps:
+ * and a topic's name again before an undelete attaches it. Checkpoints know logs only by name, so a rename takes three steps:
  *
  *   REST     The log is flushed and written back, and its move is ended.
  *
@@ -106,15 +106,19 @@ static bool bring_to_rest(struct disk_log *log)
     return false;
 }
 
-/* Stale claims may be those of a deleted log with the wanted name, which a crash could still bring back. */
+/* Stale claims may be those of a deleted log with the wanted name, which a crash could still bring back. The way from one topic's name to
+ * another leads over the hidden one, because only by that does the start find two logs of one partition (disk_kept_start.c). */
 static void begin_rename(struct kept_log *kept)
 {
     struct disk_log *log = kept->log;
+    char hidden[HIDDEN_NAME_SIZE];
+    struct slice now = plog_topic(log->log), next = slice_str(kept->wanted);
     if (!bring_to_rest(log)) return;
-    if (slice_equal_str(plog_topic(log->log), kept->wanted)) {
+    if (!hidden_name_is(now) && !hidden_name_is(next)) next = hidden_name_write(now, log->target.topic_id, hidden);
+    if (slice_equal_str(now, kept->wanted)) {
         kept->step = RENAME_DONE;
-    } else if (!log_dir_has_stale_claims(log->dir) && hold_log_name(kept, slice_str(kept->wanted))) {
-        log->alias = mem_strdup(kept->wanted);
+    } else if (!log_dir_has_stale_claims(log->dir) && hold_log_name(kept, next)) {
+        log->alias = mem_strndup((const char *)next.p, next.n);
         await_listing(kept, RENAME_LIST);
     }
 }

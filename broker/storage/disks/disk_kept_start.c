@@ -59,12 +59,12 @@ enum err disks_settle_hidden_twins(struct disks *disks, char *reason, size_t rea
     return err;
 }
 
-void disks_keep_unclaimed(struct disks *disks, bool (*is_deleted)(void *context, struct uuid topic_id, int32_t partition), void *context)
+void disks_keep_unclaimed(struct disks *disks, bool (*is_kept)(void *context, struct slice name, struct topic_id_partition), void *context)
 {
     for (size_t i = 0; i < disks->dir_count; i++)
         LIST_FOR_EACH (&disks->dirs[i]->unclaimed, node) {
             struct disk_log *log = disk_log_in_dir(node);
-            if (!has_hidden_name(log) && !is_deleted(context, log->target.topic_id, log->target.partition)) continue;
+            if (!has_hidden_name(log) && !is_kept(context, plog_topic(log->log), log->target)) continue;
             if (disks_find_kept(disks, log->target.topic_id, log->target.partition)) continue;
             disk_log_end_unclaimed(log);
             list_push_back(&log->dir->attached, &log->in_dir);

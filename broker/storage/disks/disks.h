@@ -260,8 +260,8 @@ void disk_log_delete(struct disk_log *log, struct removal_cause cause);
 
 /* After disk_log_release(), for a log that is not blank. It is kept until disk_log_delete() or disks_attach(). */
 void disk_log_keep(struct disk_log *log);
-/* For the first complete metadata, before any log is attached: keeps the unclaimed logs of deleted topics, and those with hidden names. */
-void disks_keep_unclaimed(struct disks *disks, bool (*is_deleted)(void *context, struct uuid topic_id, int32_t partition), void *context);
+/* For the first complete metadata, before any log is attached: keeps the unclaimed logs with hidden names, and those that `is_kept`. */
+void disks_keep_unclaimed(struct disks *disks, bool (*is_kept)(void *context, struct slice name, struct topic_id_partition), void *context);
 /* Gives a kept log this topic name, in the background. */
 void disk_log_rename(struct disk_log *log, const char *topic);
 /* These two return NULL if there is none. *at begins at 0; logs may be deleted meanwhile. */

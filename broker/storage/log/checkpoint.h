@@ -79,6 +79,8 @@ enum err file_replace_wait(struct env *env, const char *directory, const char *n
  * after it. */
 enum err file_replace_prepare(struct env *env, const char *directory, const char *name, struct slice bytes, struct env_file **file);
 enum err file_replace_finish(struct env *env, const char *directory, const char *name);
+/* Neither the file nor its name is durable afterwards. */
+enum err file_create_empty(struct env *env, const char *path);
 /* Removes directory/name durably, waiting for the disk. A missing file is no error. */
 enum err file_remove_wait(struct env *env, const char *directory, const char *name);
 

@@ -200,3 +200,11 @@ void file_replace_group_commit(struct file_replace_group *group)
     if (group->is_under_way) file_set_commit(&group->files, group->env, &group->op);
     file_set_deinit(&group->files);
 }
+
+enum err file_create_empty(struct env *env, const char *path)
+{
+    struct env_file *file = NULL;
+    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    env_file_unref(file);
+    return err;
+}

@@ -143,6 +143,7 @@ void plog_unref(struct plog *log)
     file_set_deinit(&log->unsynced);
     file_set_deinit(&log->flushing);
     mem_free(log->marks);
+    mem_free(log->arrivals);
     mem_free(log->deletion);
     mem_free(log->directory);
     mem_free(log->spare_directory);

@@ -73,6 +73,7 @@ struct plog_config {
     int64_t index_interval_bytes;      /* index.interval.bytes */
     int64_t producer_id_expiration_ms; /* producer.id.expiration.ms (a broker setting) */
     int64_t delete_delay_ms;           /* file.delete.delay.ms */
+    int64_t arrival_step_ms;           /* plog_arrival_step_ms() with retention.by.arrival; otherwise 0 */
     bool is_log_append_time;           /* message.timestamp.type=LogAppendTime */
     bool is_compacted;                 /* cleanup.policy contains compact */
 };
@@ -242,6 +243,20 @@ enum err plog_append_follower(struct plog *log, struct buf *buf, size_t at, size
                               struct plog_follower_append *out);
 /* As plog_append_follower(), for a leader that copies from another cluster. It keeps the buffer for its followers. */
 enum err plog_append_linked(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, struct plog_follower_append *out);
+
+/* ---- when records arrived (log_arrival.c) ---- */
+
+/* How much longer than retention.ms a copy of the log may keep a record that came late. */
+int64_t plog_arrival_step_ms(int64_t retention_ms);
+/* A record has arrived at most this long after its timestamp, unless plog_arrival_ms() says otherwise. */
+int64_t plog_arrival_slack_ms(const struct plog_config *config);
+/* By when the records below `end` had arrived that came later than that; 0: none did. */
+int64_t plog_arrival_ms(const struct plog *log, int64_t end);
+/* The first offset from which retention takes records to have arrived at that time or later, although they are stamped earlier. INT64_MAX:
+ * there is none. It may lie below the log's start. */
+int64_t plog_first_arrived_since(const struct plog *log, int64_t since_ms);
+/* For a follower, before it appends: its leader's plog_arrival_ms() for these records. */
+enum err plog_note_arrival(struct plog *log, int64_t until_ms);
 
 /* ---- read ---------------------------------------------------------------------------------------------------------- */
 

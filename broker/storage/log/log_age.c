@@ -29,6 +29,19 @@ int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segmen
     return age_by_stamp_ms(log, segment, segment_health_is_damaged(&segment->health));
 }
 
+/* L-ARRIVAL. Two times are known that no record of the segment arrived after: that of the last write to this copy, and that which its
+ * timestamps and the arrival marks give. The earlier one counts, so that a new copy does not keep the records anew. */
+static int64_t age_by_arrival_ms(const struct plog *log, const struct segment *segment)
+{
+    const struct clock_trust *clock = &log->shared->clock;
+    int64_t marked_ms = max_i64(plog_arrival_ms(log, segment->next_offset),
+                                saturating_add_i64(segment->max_timestamp_ms, plog_arrival_slack_ms(&log->config)));
+    bool is_written_here = segment->newest_us != SEGMENT_NO_APPEND || segment->file_ms < 0;
+    int64_t by_write_ms = is_written_here ? clock_age_ms(segment->appended_us, clock->looked_us)
+                                          : clock_trust_age_ms(clock, segment->file_ms, segment->appended_us);
+    return max_i64(by_write_ms, clock_trust_age_ms(clock, marked_ms, segment->appended_us));
+}
+
 static enum err read_head_for_age(struct segment *segment, int64_t offset, struct plog_want *want, struct record_batch *head)
 {
     struct segment_cursor cursor;
@@ -62,6 +75,8 @@ bool plog_is_segment_expired(struct plog *log, struct segment *segment, int64_t 
     struct plog_want want = {0};
     if (MUTANT("retention_comes_early")) retention_ms /= 2;
     if (plog_segment_age_ms(log, segment) <= retention_ms) return false;
+    if (log->config.arrival_step_ms > 0 && age_by_arrival_ms(log, segment) <= retention_ms && !MUTANT("retention_ignores_arrival"))
+        return false;
     if (!segment->is_time_unconfirmed || age_by_stamp_ms(log, segment, true) > retention_ms) return true;
     log->awaits_age = confirm_segment_time(log, segment, &want) == ERR_AGAIN;
     env_file_unref(want.file);

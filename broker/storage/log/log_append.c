@@ -23,7 +23,7 @@ struct group {
     int64_t bytes;
     int64_t next_offset;
     int64_t wall_ms; /* when the call began */
-    bool keeps_tail;
+    bool is_first_copy; /* in this cluster: the log is the leader's */
 };
 
 static void group_begin(struct plog *log, struct group *group)
@@ -34,9 +34,9 @@ static void group_begin(struct plog *log, struct group *group)
 }
 
 /* Begins the first group of a call. All batches of the call get the same time. */
-static void group_begin_call(struct plog *log, struct group *group, bool keeps_tail)
+static void group_begin_call(struct plog *log, struct group *group, bool is_first_copy)
 {
-    group->keeps_tail = keeps_tail;
+    group->is_first_copy = is_first_copy;
     group->wall_ms = env_wall_ms(log->shared->env);
     group_begin(log, group);
 }
@@ -119,19 +119,36 @@ static enum err write_buffered(struct plog *log, struct env_file *file, const st
     return ERR_OK;
 }
 
+enum err plog_note_arrival(struct plog *log, int64_t until_ms)
+{
+    if (until_ms <= plog_arrival_ms(log, plog_end(log) + 1)) return ERR_OK;
+    enum err err = log->is_failed ? ERR_IO : plog_ensure_directory(log);
+    if (!err) err = plog_write_arrival(log, until_ms);
+    return err ? plog_check(log, err) : ERR_OK;
+}
+
+/* A batch is late if its timestamp does not tell when it has arrived. */
+static enum err note_if_late(struct plog *log, int64_t timestamp_ms, int64_t now_ms)
+{
+    if (log->config.arrival_step_ms == 0 || timestamp_ms >= now_ms - plog_arrival_slack_ms(&log->config)) return ERR_OK;
+    return now_ms <= plog_arrival_ms(log, plog_end(log) + 1) ? ERR_OK : plog_note_arrival(log, now_ms + log->config.arrival_step_ms);
+}
+
 static enum err group_write(struct plog *log, struct group *group)
 {
     if (group->count == 0) return ERR_OK;
     struct env_file *file = NULL;
     enum err err = plog_open_active(log, &file);
     struct segment *active = plog_active(log);
+    for (uint32_t i = 0; !err && group->is_first_copy && i < group->count; i++)
+        err = note_if_late(log, group->heads[i].max_timestamp, group->wall_ms);
     log->unflushed_batches += group->count;
     if (log->has_late_flushes && !MUTANT("os_append_stays_in_memory")) plog_use_page_cache(log);
     if (!err && !plog_append_direct(log, group->slices, group->bufs, group->count, group->bytes)) err = write_buffered(log, file, group);
     if (err == ERR_NO_SPACE) return cut_back(log, group);
     if (err) return plog_check(log, err);
     for (uint32_t i = 0; i < group->count; i++) {
-        count_in(log, active, &group->heads[i], group->keeps_tail ? group->bufs[i] : NULL);
+        count_in(log, active, &group->heads[i], group->is_first_copy ? group->bufs[i] : NULL);
         if (group->batches[i]) group->batches[i]->verdict = PLOG_APPENDED;
     }
     for (uint32_t i = 0; i < group->ended_count; i++) plog_note_ended_txn(log, group->ended[i]);
@@ -151,11 +168,13 @@ static bool is_index_full(const struct plog *log, const struct segment *active)
 }
 
 /* Whether the segment was open for segment.ms. As in Kafka, this is the time from its first batch to this one, by their timestamps. If the
- * first batch has no timestamp, it is the time since this process created or opened the segment. */
+ * first batch has no timestamp, it is the time since this process created or opened the segment. That time counts for late records, too:
+ * their timestamps may hardly move, and retention spares a segment that still gets records. */
 static bool is_segment_over(const struct plog *log, const struct segment *active, int64_t first_ms, const struct record_batch *batch)
 {
     int64_t open_ms = batch->max_timestamp - first_ms;
-    if (first_ms < 0) open_ms = clock_age_ms(active->created_us, env_now_us(log->shared->env));
+    if (first_ms < 0) open_ms = 0;
+    if (first_ms < 0 || log->arrival_count > 0) open_ms = max_i64(open_ms, clock_age_ms(active->created_us, env_now_us(log->shared->env)));
     return open_ms > plog_segment_ms(log, active);
 }
 
@@ -330,7 +349,7 @@ static enum err follow_one(struct plog *log, struct group *group, struct buf *bu
     return record_batch_forgets_producers(head) ? group_write(log, group) : ERR_OK; /* later producers must stay */
 }
 
-static enum err append_stamped(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, bool keeps_tail,
+static enum err append_stamped(struct plog *log, struct buf *buf, size_t at, size_t size, int32_t max_epoch, bool is_first_copy,
                                struct plog_follower_append *out)
 {
     ASSERT(!plog_is_busy(log) && !log->is_deleted);
@@ -340,11 +359,11 @@ static enum err append_stamped(struct plog *log, struct buf *buf, size_t at, siz
     struct slice left = slice_make(buf->data + at, size);
     enum err err = log->is_failed ? ERR_IO : ERR_OK;
     *out = (struct plog_follower_append){.first_offset = end_before};
-    group_begin_call(log, &group, keeps_tail);
+    group_begin_call(log, &group, is_first_copy);
     /* A follower keeps nothing in the tail, because hardly anybody reads the newest batches of a follower. The leader's answer is freed at
      * once, and the next one gets memory that is still in the processor's cache. Batches in the tail from the time as leader must go,
      * because a gap would follow them. */
-    if (!keeps_tail) tail_truncate(&log->tail, INT64_MIN);
+    if (!is_first_copy) tail_truncate(&log->tail, INT64_MIN);
     while (!err) {
         struct record_batch head;
         err = record_batch_parse(left, &head);

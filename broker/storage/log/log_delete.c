@@ -160,6 +160,7 @@ uint32_t plog_delete_segments_for(struct plog *log, struct removal_cause cause, 
     if (count > 0) plog_stop_cleaning_below(log, log->segments[count]->base_offset);
     if (count > 0 && !log->is_failed) drop_front(log, count, cause);
     if (count == 0 && !log->is_failed) make_up_for_snapshot(log);
+    if (count == 0 && !log->is_failed) plog_drop_old_arrivals(log);
     plog_invariants(log);
     return count;
 }

@@ -124,6 +124,10 @@ struct plog {
 
     /* -- compaction -- */
     struct log_marks *marks;       /* log_marks.c; NULL: never compacted */
+    struct arrival_mark {
+        int64_t from, until_ms;
+    } *arrivals; /* log_arrival.c; in no order */
+    uint32_t arrival_count, arrival_capacity;
     struct cleaning_job *cleaning; /* log_clean.c; under way, or NULL */
     int64_t kafka_cleaned_end;     /* from plog_claims */
     int64_t kafka_end;             /* plog_mark_as_kafkas() */
@@ -330,6 +334,14 @@ enum err plog_unlink_indexes(struct plog *log, int64_t base_offset);
 int64_t plog_segment_age_ms(const struct plog *log, const struct segment *segment);
 /* Whether retention may remove the segment for its age. May set awaits_age. */
 bool plog_is_segment_expired(struct plog *log, struct segment *segment, int64_t retention_ms);
+
+/* ---- log_arrival.c ------------------------------------------------------------------------------------------------- */
+
+/* For each name in the log's directory, at the start. */
+void plog_note_arrival_file(struct plog *log, const char *file_name);
+/* Marks the records that will be appended next. The log's directory must exist. */
+enum err plog_write_arrival(struct plog *log, int64_t until_ms);
+void plog_drop_old_arrivals(struct plog *log);
 
 /* ---- log_delete.c -------------------------------------------------------------------------------------------------- */
 

@@ -84,14 +84,6 @@ void plog_note_marks(struct plog *log, const char *file_name)
     if (parse_marks(file_name, &marks) && marks.gaps_end >= plog_gaps_end(log)) keep_marks(log, marks);
 }
 
-static enum err create_empty_file(struct env *env, const char *path)
-{
-    struct env_file *file = NULL;
-    enum err err = env_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
-    env_file_unref(file);
-    return err;
-}
-
 enum err plog_set_marks(struct plog *log, struct compaction_marks marks)
 {
     struct env *env = log->shared->env;
@@ -100,7 +92,7 @@ enum err plog_set_marks(struct plog *log, struct compaction_marks marks)
     path_of_marks(log, marks, to);
     if (strcmp(from, to) == 0) return ERR_OK;
     enum err err = log->marks ? removal_rename_other(env, from, to) : ERR_NOT_FOUND;
-    if (err == ERR_NOT_FOUND) err = create_empty_file(env, to);
+    if (err == ERR_NOT_FOUND) err = file_create_empty(env, to);
     if (!err) keep_marks(log, marks);
     return err;
 }
@@ -111,11 +103,11 @@ enum err plog_mark_as_kafkas(struct env *env, const char *directory, int64_t end
 {
     char name[MARKS_NAME_MAX], path[PATH_BYTES_MAX], old[PATH_BYTES_MAX];
     (void)snprintf(path, sizeof path, "%s/" KAFKA_PREFIX "%lld", directory, (long long)end);
-    enum err err = create_empty_file(env, path);
+    enum err err = file_create_empty(env, path);
     if (err || !(is_compacted || old_marks)) return err;
     name_marks((struct compaction_marks){.gaps_end = end}, name);
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    if (!old_marks) return create_empty_file(env, path);
+    if (!old_marks) return file_create_empty(env, path);
     (void)snprintf(old, sizeof old, "%s/%s", directory, old_marks);
     return removal_rename_other(env, old, path);
 }

@@ -62,6 +62,7 @@ static void on_file(void *context, const char *name, bool is_directory)
     if (strcmp(name, ABORT_LIST_FILE) == 0) recovery->has_abort_list = true;
     plog_note_generation(log, name);
     plog_note_marks(log, name);
+    plog_note_arrival_file(log, name);
     if (str_ends_with(name, ".deleted") && parse_file_name(name, &offset, &suffix)) {
         recovery->has_deleted = true;
         recovery->last_deleted_base = max_i64(recovery->last_deleted_base, offset);

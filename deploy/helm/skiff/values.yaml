@@ -24,6 +24,7 @@ resources:
   limits: {memory: 2Gi}
 config: {}
 drainThrottle: 50M
+deleteRecords: false
 
 tls:
   existingSecret: ""

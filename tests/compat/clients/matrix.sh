@@ -16,6 +16,7 @@
 # What it prints goes to $COMPAT_RESULTS/SYSTEM.CLIENT.tap (build/compat/results), from which report.py makes the document. A failure
 # that differences.txt explains is reported as skipped, with that reason.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 
 here=$root/tests/compat/clients

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Skiff's admin tools beside Apache Kafka's, on one cluster of three: the calls are in calls.txt.
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/lib.sh"
+act_like_kafka
 . "$root/tests/compat/kafka-env.sh"
 missing=$(kafka_missing)
 [[ -z $missing ]] || skip_all "$missing"

@@ -588,7 +588,7 @@ START_TEST(every_setting_is_described_with_its_origin)
     ck_assert_int_eq(fixture_create_topic(f, "events", 1), 0);
     for (int16_t version = 1; version <= 4; version++) {
         const struct describe_configs_response *response = describe(f, version, 2, "events");
-        ck_assert_int_eq(response->results[0].configs_count, TOPIC_CONFIG_COUNT - 18); /* without the internal ones */
+        ck_assert_int_eq(response->results[0].configs_count, TOPIC_CONFIG_COUNT - 19); /* without the internal ones */
         const struct describe_configs_response_configs *retention = find_config(response, "retention.ms");
         ck_assert(slice_equal_str(retention->value, "7200000"));
         ck_assert_int_eq(retention->config_source, 4);

@@ -218,7 +218,7 @@ START_TEST(d_undelete_the_name_is_free_and_a_newer_topic_is_never_replaced)
     CHECK_EQ(group_offset(f, true), -1);
     produce(2);
     commit_offset_of_group(1);
-    check_refused(KAFKA_TOPIC_ALREADY_EXISTS, "never replaces");
+    check_refused(KAFKA_TOPIC_ALREADY_EXISTS, "--as NAME");
     check_records(0, 2);
     delete_events();
     undelete();
@@ -229,6 +229,53 @@ START_TEST(d_undelete_the_name_is_free_and_a_newer_topic_is_never_replaced)
     undelete();
     check_records(0, 2);
     CHECK_EQ(group_offset(f, false), 1);
+    fixture_end(f);
+}
+END_TEST
+
+static int64_t end_of_topic_on(int32_t node, const char *name)
+{
+    const struct image_topic *topic = fixture_topic(f, node, name);
+    struct replica_info info;
+    return topic && broker_node_replica_info(f->nodes[node].broker, topic->id, 0, &info) ? info.log_end : -1;
+}
+
+static int64_t offset_in_older_topic(void)
+{
+    struct offset_fetch_request_topics topic = {
+        .name = SLICE_LITERAL("older"), .partition_indexes = &(int32_t){0}, .partition_indexes_count = 1};
+    struct offset_fetch_request request = {.group_id = SLICE_LITERAL(GROUP), .topics = &topic, .topics_count = 1};
+    (void)go_to_leader(f, OFFSETS_TOPIC);
+    const struct offset_fetch_response *response = answer_to(f, API_OFFSET_FETCH, 7, &request);
+    return response->error_code ? -1 : response->topics->partitions->committed_offset;
+}
+
+/* Node 2 sees it all, is down, or hangs. In the last two cases it still has the older topic's log under the name of the newer one. */
+START_TEST(d_undelete_under_another_name_both_topics_keep_their_records)
+{
+    begin(THREE_NODES, 3, 10);
+    commit_offset_of_group(7);
+    if (_i == 1) sim_node_crash(host_of(2), SIM_CRASH_POWER);
+    if (_i == 2) sim_node_pause(host_of(2));
+    sim_run_for(f->sim, 5L * SIM_SECOND);
+    fixture_connect_to(f, 0);
+    delete_events();
+    struct create_topics_request_topics wanted = {.name = SLICE_LITERAL(TOPIC), .num_partitions = 1, .replication_factor = 3};
+    struct create_topics_request creation = {.topics = &wanted, .topics_count = 1, .timeout_ms = 1000};
+    (void)answer_to(f, API_CREATE_TOPICS, 7, &creation);
+    struct delete_topics_request request = {
+        .timeout_ms = 1000, .skiff_action = DELETED_UNDELETE, .skiff_topic_id = topic_id, .skiff_new_name = SLICE_LITERAL("older")};
+    CHECK_EQ(((const struct delete_topics_response *)answer_to(f, API_DELETE_TOPICS, 6, &request))->skiff_error_code, KAFKA_NONE);
+    if (_i == 1) start_again(2);
+    if (_i == 2) sim_node_resume(host_of(2));
+    produce(2);
+    for (int32_t node = 0; node < 3; node++) EVENTUALLY(f, end_of_topic_on(node, "older") == 10 && end_of_topic_on(node, TOPIC) == 2);
+    check_records(0, 2);
+    EVENTUALLY(f, offset_in_older_topic() == 7);
+    CHECK_EQ(group_offset(f, true), -1);
+    CHECK(count_entries(2, "/data", "older-0") == 1 && sim_mark_count(f->sim, "a stray log was set aside") == 0);
+    cut_power_and_start(2);
+    EVENTUALLY(f, end_of_topic_on(2, "older") == 10 && end_of_topic_on(2, TOPIC) == 2);
     fixture_end(f);
 }
 END_TEST
@@ -631,6 +678,7 @@ int main(void)
         TEST(the_delay_of_each_broker_counts_for_its_logs),
         TEST(deleted_segments_wait_for_the_delay_unless_the_disk_fills),
         TEST(d_undelete_the_power_fails_at_every_operation),
+        TEST_LOOP(d_undelete_under_another_name_both_topics_keep_their_records, 0, 3),
         TEST_LOOP(d_undelete_a_node_that_was_away_keeps_its_log, 1, 4),
         TEST_LOOP(d_undelete_a_replica_that_was_dropped_does_not_lead, 0, 2),
         TEST(d_undelete_says_so_when_no_complete_replica_is_left),

@@ -66,6 +66,7 @@ struct shared_partition {
 struct shared_group {
     char name[16];
     int32_t delivery_limit;
+    int32_t backoff_ms;
     bool is_committed, begins_at_latest, has_letters, copies_records;
     bool has_joined, is_described, wants_reset;
     int64_t accepted_us; /* when the last acceptance that succeeded was sent */
@@ -83,6 +84,7 @@ struct share_history {
     uint32_t topic_count, partition_count; /* the groups read the first ones of the workload */
     int32_t lock_ms, locks_max, delay_ms;
     bool heeds_headers, is_calm;
+    bool requires_letters;   /* a group without a dead-letter topic of its own writes to the cluster's */
     bool has_backlog;        /* members are slower than producers, until the faults end */
     uint32_t mishap_percent; /* of a member's steps it dies, dawdles, or acknowledges what it does not have */
     /* The admin has made the settings; members may be in their groups; the admin watches the groups' offsets. */

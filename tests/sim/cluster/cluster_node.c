@@ -114,7 +114,8 @@ static void read_config(const struct cluster_node *node, struct config *config)
     config_init(config, NULL, NULL);
     enum err err = config_load(config, "simulated", slice_str(text));
     ASSERT(err == ERR_OK);
-    if (node->cluster->has_coordinator) config->values[CONFIG_MIN_INSYNC_REPLICAS].number = 2; /* to outlast a lost disk */
+    if (node->cluster->has_coordinator && !cluster_has(node->cluster, WITH(NO_SETTINGS)))
+        cluster_set_config(config, "min.insync.replicas=2"); /* to outlast a lost disk */
     FEATURE_FOR_EACH (node->cluster, feature, configure) feature->configure(node, config);
     err = config_finish(config);
     ASSERT(err == ERR_OK);

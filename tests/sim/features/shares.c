@@ -54,6 +54,7 @@ static void draw_share_group(struct shared_group *group, uint32_t index, struct 
 {
     (void)snprintf(group->name, sizeof group->name, "share%u", index);
     group->delivery_limit = (int32_t)prng_range(prng, 2, 7);
+    group->backoff_ms = prng_chance(prng, 1, 3) ? 0 : (int32_t)prng_range(prng, 1, 4000 >> (2 * (group->delivery_limit - 2)));
     group->is_committed = prng_chance(prng, 2, 3);
     group->begins_at_latest = prng_chance(prng, 1, 3);
     group->has_letters = prng_chance(prng, 2, 3);
@@ -87,10 +88,16 @@ static void draw_shares(struct cluster *cluster, struct prng *prng)
     history->locks_max = 4 << prng_below(prng, 6);
     history->mishap_percent = (uint32_t)prng_range(prng, 0, 4) * 5;
     history->has_backlog = prng_chance(prng, 1, 3);
+    history->requires_letters = prng_chance(prng, 1, 2);
     history->is_calm = cluster->options->is_calm && !cluster_has(cluster, WITH(MOVES) | WITH(DISKS) | WITH(TIERS) | WITH(UNDELETES));
     if (cluster->is_enabled[FAULT_CLOCK] || cluster->is_enabled[FAULT_CALENDAR] || cluster->is_enabled[FAULT_DRIFT]) return;
     history->delay_ms = prng_chance(prng, 1, 3) ? (int32_t)prng_range(prng, 200, 2000) : 0;
     history->heeds_headers = prng_chance(prng, 1, 2);
+}
+
+static void choose_letters_rule(const struct cluster_node *node, struct config *config)
+{
+    if (!node->cluster->shares.requires_letters) cluster_set_config(config, "errors.deadletterqueue.required=false");
 }
 
 static void configure_share_groups(const struct cluster_node *node, struct config *config)
@@ -353,7 +360,8 @@ static void report_shares(struct cluster *cluster, struct seed_run *run)
     seed_count(run, "dead letters", counts->letters, 20);
     seed_count(run, "dead letters after the last delivery", counts->exhausted, 20);
     seed_count(run, "deliveries of delayed records", counts->delayed, 20);
-    if (cluster_has(cluster, WITH(TRANSACTIONS))) seed_count(run, "markers handed out", counts->markers, 12);
+    if (cluster_has(cluster, WITH(TRANSACTIONS)) && !cluster->shares.requires_letters)
+        seed_count(run, "markers handed out", counts->markers, 12);
     seed_count(run, "deaths of members", counts->deaths, 20);
     seed_count(run, "logs of share states written again", sim_mark_count(cluster->sim, "queues: the log of states was written again"), 20);
     seed_count(run, "deliveries of finished records by a cut-off leader or in a late response", counts->stale, 0);
@@ -366,6 +374,7 @@ const struct sim_feature with_shares = {
     20,
     .has_coordinator = true,
     .draw = draw_shares,
+    .configure = choose_letters_rule,
     .override = configure_share_groups,
     .begin_client = begin_share_client,
     .is_ready = are_shares_set_up,

@@ -18,11 +18,20 @@ static void draw_undeletes(struct cluster *cluster, struct prng *prng)
             topic->is_expendable ? !cluster->is_enabled[FAULT_RECREATE] || prng_chance(prng, 2, 3) : !cluster->is_enabled[FAULT_FULL];
         if (topic->is_undeletable) topic->delete_delay_ms = KEPT_MS;
     }
+    /* Offsets, transactions and links know a topic by its name, so they do not follow it. */
+    cluster->undeletes.may_rename = !cluster->has_coordinator && prng_chance(prng, 2, 3) &&
+                                    !cluster_has(cluster, WITH(UPGRADE) | WITH(STANDBY) | WITH(LINK_SOURCE) | WITH(BACKUP));
 }
 
 static void allow_deletions(struct cluster *cluster)
 {
     cluster->undeletes.may_delete = cluster->phase == PHASE_FAULTS && !cluster->ops.is_calm;
+}
+
+static bool is_renamed(const struct image *image, const struct workload_topic *topic)
+{
+    const struct image_topic *known = image_topic_by_id(image, topic->id);
+    return known && strcmp(known->name, topic->name) != 0;
 }
 
 static bool takes_any_for_deleted(const struct cluster_node *node)
@@ -51,9 +60,12 @@ static void look_at_deletions(struct cluster *cluster, const struct checker_view
     for (uint32_t t = 0; t < cluster->workload.topic_count; t++) {
         if (!cluster->workload.topics[t].is_undeletable) continue;
         const struct image_deleted_topic *deleted = image_deleted_get(newest, cluster->workload.topics[t].id);
-        undeletes->counts.deletions += deleted && !undeletes->is_away[t];
-        undeletes->counts.undeletes += !deleted && undeletes->is_away[t];
-        undeletes->is_away[t] = deleted != NULL;
+        bool has_other_name = is_renamed(newest, &cluster->workload.topics[t]), is_away = deleted || has_other_name;
+        undeletes->counts.deletions += is_away && !undeletes->is_away[t];
+        undeletes->counts.undeletes += !is_away && undeletes->is_away[t];
+        undeletes->counts.renames += has_other_name && !undeletes->is_renamed[t];
+        undeletes->is_away[t] = is_away;
+        undeletes->is_renamed[t] = has_other_name;
         if (deleted && deleted->dropped_count > 0) undeletes->has_drop[t] = true;
         if (is_fully_replicated(image_topic_by_id(newest, cluster->workload.topics[t].id))) undeletes->has_drop[t] = false;
     }
@@ -64,6 +76,7 @@ static void report_undeletes(struct cluster *cluster, struct seed_run *run)
     const struct undelete_counts *counts = &cluster->undeletes.counts;
     seed_count_work(run, "topics deleted by mistake", counts->deletions, 5);
     seed_count_work(run, "undeletes", counts->undeletes, 5);
+    if (cluster->undeletes.may_rename) seed_count(run, "undeletes under another name", counts->renames, 15);
     seed_count(run, "undeletes refused after drops", counts->refusals, 1000);
     if (cluster->fault_counts[FAULT_FULL] > 3 && counts->deletions > 0)
         seed_count(run, "drops for lack of space", sim_mark_count(cluster->sim, "a broker dropped the logs of a deleted topic"), 15);

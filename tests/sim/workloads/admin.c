@@ -42,11 +42,12 @@ static void create_topic(struct client *client, const struct workload_topic *top
     (void)snprintf(local_bytes, sizeof local_bytes, "%d", topic->local_retention_bytes);
     (void)snprintf(retention, sizeof retention, "%d", topic->retention_ms ? topic->retention_ms : WEEK_MS);
     (void)snprintf(minimum, sizeof minimum, "%d", topic->min_insync);
-    struct create_topics_request_configs configs[10] = {
-        {SLICE_LITERAL("min.insync.replicas"), slice_str(minimum)},
-        {SLICE_LITERAL("cleanup.policy"), slice_str(topic->is_compacted ? "compact,delete" : "delete")},
-        {SLICE_LITERAL("retention.ms"), slice_str(retention)}};
-    int32_t count = 3;
+    struct create_topics_request_configs configs[10];
+    int32_t count = 0;
+    if (!topic->has_defaults) configs[count++] = config_of_topic("min.insync.replicas", minimum);
+    if (!topic->has_defaults || topic->is_compacted)
+        configs[count++] = config_of_topic("cleanup.policy", topic->is_compacted ? "compact,delete" : "delete");
+    if (!topic->has_defaults || topic->retention_ms) configs[count++] = config_of_topic("retention.ms", retention);
     configs[count++] = config_of_topic("file.delete.delay.ms", delay);
     if (topic->is_unclean && !topic->loses_only_unflushed && !client->workload->may_lose_records)
         configs[count++] = config_of_topic("unclean.leader.election.enable", "true");
@@ -63,7 +64,7 @@ static void create_topic(struct client *client, const struct workload_topic *top
     codec_set_defaults(KMSG_CREATE_TOPICS_REQUEST, &request);
     wanted = (struct create_topics_request_topics){.name = slice_str(topic->name),
                                                    .num_partitions = topic->partition_count,
-                                                   .replication_factor = topic->replication_factor,
+                                                   .replication_factor = topic->has_defaults ? -1 : topic->replication_factor,
                                                    .configs = configs,
                                                    .configs_count = count};
     request.topics = &wanted;
@@ -107,12 +108,12 @@ static void on_moved(struct client_call *call, enum err err, const void *message
         env_mark(call->client->env, "replicas were reassigned");
 }
 
-/* Distinct brokers, at least as many as min.insync.replicas. */
+/* Distinct brokers, at least as many as min.insync.replicas. A default one would fall with fewer than three. */
 static int32_t draw_replicas(struct client *client, const struct workload_topic *topic, int32_t ids[static WORKLOAD_NODES_MAX])
 {
     const struct workload *workload = client->workload;
     int32_t count = 0, brokers = (int32_t)(workload->node_count - workload->first_broker);
-    int32_t wanted = (int32_t)prng_range(&client->prng, topic->min_insync, brokers);
+    int32_t wanted = (int32_t)prng_range(&client->prng, topic->has_defaults ? topic->replication_factor : topic->min_insync, brokers);
     for (int32_t left = brokers; count < wanted; left--) {
         int32_t place = (int32_t)prng_below(&client->prng, (uint64_t)left), id = (int32_t)workload->first_broker;
         /* The place-th of those that are not drawn yet. */

@@ -3,6 +3,8 @@
 #include "proto/deleted_action.h"
 #include "tests/sim/features/undeletes.h"
 
+#include <stdio.h>
+
 #define REQUEST_TIMEOUT_US (3L * SIM_SECOND)
 #define DELETE_PAUSE_US    (1500L * SIM_MS)
 #define RETRY_PAUSE_US     (100L * SIM_MS)
@@ -49,6 +51,11 @@ static void send_about_topic(struct client *client, uint32_t t, bool is_undelete
     const struct workload_topic *topic = &client->workload->topics[t];
     struct delete_topics_request_topics wanted = {.name = SLICE_NULL, .topic_id = topic->id};
     struct delete_topics_request request = {.topics = &wanted, .topics_count = !is_undelete, .timeout_ms = 2000};
+    char other_name[TOPIC_NAME_MAX + 1];
+    if (is_undelete && undeletes->may_rename) {
+        (void)snprintf(other_name, sizeof other_name, "old-%s", topic->name);
+        request.skiff_new_name = slice_str(undeletes->may_delete && prng_chance(&client->prng, 1, 2) ? other_name : topic->name);
+    }
     if (is_undelete) {
         request.skiff_action = (topic->is_unclean && !topic->loses_only_unflushed) || (undeletes->is_unclean && !undeletes->has_drop[t])
                                    ? DELETED_UNDELETE_UNCLEAN
@@ -79,7 +86,7 @@ void admin_delete_and_undelete(struct client *client)
     int32_t away = find_topic_away(workload);
     uint32_t t = away >= 0 ? (uint32_t)away : (uint32_t)prng_below(&client->prng, workload->topic_count);
     if (away >= 0 || (undeletes->may_delete && workload->topics[t].is_undeletable && !workload->topics[t].is_deleted))
-        send_about_topic(client, t, away >= 0);
+        send_about_topic(client, t, away >= 0 && !undeletes->is_renamed[t]);
 }
 
 bool undeletes_are_over(const struct workload *workload)

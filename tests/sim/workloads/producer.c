@@ -22,6 +22,8 @@ static bool draw_delay_header(struct client *client, struct record_header *heade
 {
     const struct share_history *shares = client->workload->shares;
     if (!shares || !shares->heeds_headers || !prng_chance(&client->prng, 1, 3)) return false;
+    for (uint32_t t = 0; t < shares->topic_count; t++)
+        if (client->workload->topics[t].retention_ms > 0) return false; /* a broker refuses a delay beyond the retention */
     bool is_time = prng_chance(&client->prng, 1, 2);
     (void)snprintf(text, 24, "%lld", (long long)(prng_range(&client->prng, 0, 3000) + (is_time ? env_wall_ms(client->env) : 0)));
     *header = (struct record_header){slice_str(is_time ? "deliver-at" : "delay-ms"), slice_str(text)};

@@ -8,7 +8,7 @@
 #define PAUSE_US           (50 * SIM_MS)
 #define RESOURCE_TOPIC     2
 #define RESOURCE_GROUP     32
-#define SETTINGS_MAX       5
+#define SETTINGS_MAX       6
 
 static void create_letter_topic(struct client *client)
 {
@@ -47,6 +47,7 @@ static void make_share_settings(struct client *client)
     for (const struct shared_group *group = history->groups; group < history->groups + SHARE_GROUPS; group++) {
         to = add_resource(&request, RESOURCE_GROUP, group->name, &arena);
         add_setting(to, "share.delivery.count.limit", arena_printf(&arena, "%d", group->delivery_limit));
+        add_setting(to, "share.delivery.backoff.ms", arena_printf(&arena, "%d", group->backoff_ms));
         add_setting(to, "share.auto.offset.reset", slice_str(group->begins_at_latest ? "latest" : "earliest"));
         add_setting(to, "share.isolation.level", slice_str(group->is_committed ? "read_committed" : "read_uncommitted"));
         if (group->has_letters) add_setting(to, "errors.deadletterqueue.topic.name", SLICE_LITERAL(SHARE_LETTER_TOPIC));

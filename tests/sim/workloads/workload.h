@@ -112,6 +112,7 @@ struct workload_topic {
     bool has_acks_one;         /* its producers use acks=1. It is then unclean, too */
     bool loses_only_unflushed; /* it is unclean only because its flush.policy changes, and allows no unclean elections */
     bool is_compacted;
+    bool has_defaults;     /* it is created without a replication factor, and without the settings that would only repeat defaults */
     bool is_transactional; /* only transactions write and read it (txn_history.h) */
     bool is_expendable;    /* only producers and consumers use it, so it may go for good */
     bool is_undeletable;   /* it is deleted by mistake, and brought back (undeletes.h) */

@@ -82,11 +82,12 @@ refuses "an unfinished backup" "has no manifest" restore "$work/cramped"
 refuses "too few brokers" "use --replication-factor" restore "$saved" --replication-factor 4
 refuses "a setting without a value" "takes KEY=VALUE" restore "$saved" --config retention.ms
 refuses "an unknown setting" "INVALID_CONFIG" restore "$saved" --config retention=1
-refuses "records that would expire at once" "topic odd: .*--let-expire" restore "$saved" --config retention.ms=86400000
-refuses "also with a unit" "topic odd: .*retention.ms=86400000 " restore "$saved" --config retention.ms=1d
+by_timestamp=(--config retention.by.arrival=false)
+refuses "records that would expire at once" "topic odd: .*--let-expire" restore "$saved" "${by_timestamp[@]}" --config retention.ms=86400000
+refuses "also with a unit" "topic odd: .*retention.ms=86400000 " restore "$saved" "${by_timestamp[@]}" --config retention.ms=1d
 default() { "$skiff" cluster config --bootstrap-server "$bootstrap" "$@"; }
 for setting in retention.bytes=1000 cleanup.policy=compact; do
-  must "the cluster gets another default" default "log.$setting"
+  must "the cluster gets another default" default "log.$setting" --yes
   refuses "records that $setting would delete" "topic codecs: .*$setting.*--let-expire" restore "$saved" --topic codecs
   must "and loses it" default --unset "log.${setting%=*}"
 done

@@ -28,7 +28,8 @@ running=$!
 background+=("$running")
 must "a backup has noted the end" await 30 test -e "$work/busy/records/t/0"
 must "the transaction ends beyond it" raw fence
-must "the backup succeeds" wait "$running"
+wait "$running"
+same "the backup ends with a failure" 1 $?
 matches "and does not call itself complete" 'is finished, but .* only a part of a transaction' "$(<"$work/said")"
 
 cluster clean

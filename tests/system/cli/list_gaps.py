@@ -85,9 +85,9 @@ def test_hidden_transaction():
 
 
 def test_hidden_topics():
-    for words in "node drain 2", "node remove 2", "node replace 2":
+    for words in "node drain 2", "node remove 2 --yes", "node replace 2":
         matches(f"{words} does not take hidden replicas for none", "^1 .*cannot tell which replicas", skiff(words + " --dry-run"))
-    for words in "cluster wait", "backup saved --no-offsets":
+    for words in "cluster wait", "backup saved --no-offsets --no-schemas":
         matches(f"{words} says what it cannot see", "^0 .*may not Describe all topics", skiff(words))
     must("acl add operator --operation Describe --topic *")
     matches("with all topics the replicas count", "^0 .*to move away", skiff("node drain 2 --dry-run"))

@@ -106,14 +106,14 @@ def test_terminal():
 
 
 def test_scripts():
-    done = run("topic config t retention.ms=3d")
-    same("a script goes on", (0, "t: retention.ms=259200000 (3d)\n"), (done.returncode, done.stdout))
+    done = run("topic config t retention.ms=3d --yes")
+    same("a script goes on with --yes", (0, "t: retention.ms=259200000 (3d)\n"), (done.returncode, done.stdout))
     matches("and is told", "delete about 7 record", done.stderr)
-    same("JSON has the number", [8], column("topic apply t retention.ms=2d", "records_to_delete"))
-    same("or null", [None], column("topic config t cleanup.policy=compact,delete", "records_to_delete"))
+    same("JSON has the number", [8], column("topic apply t retention.ms=2d --yes", "records_to_delete"))
+    same("or null", [None], column("topic config t cleanup.policy=compact,delete --yes", "records_to_delete"))
     same("also in a plan", [10], column("plan cluster.yaml", "records_to_delete"))
     says("plan cluster.yaml", 0, r"0 to create, 1 to change\. The new settings delete about 10 record")
-    says("apply cluster.yaml", 0, r"0 created, 1 changed\. The new settings delete about 10 record")
+    says("apply cluster.yaml --yes", 0, r"0 created, 1 changed\. The new settings delete about 10 record")
     same("which is applied", "30", retention("t"))
 
 

@@ -115,7 +115,7 @@ def test_group_in_pipe() -> None:
     for _ in range(3):
         send("piped", 0, ["x" * 1000] * 100)
     said = admin.run("consume", "piped", "-g", "copier", "-n", 1, "--json").said
-    matches("a copy with a group is warned beforehand", "^0 .*group copier commits each record that enters the pipe", said)
+    matches("a copy with a group is refused", "^1 .*group copier would commit each record that enters the pipe", said)
     command = admin.command("consume", "piped", "-g", "head", "-e")
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
         reader.stdout.readline()

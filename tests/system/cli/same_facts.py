@@ -200,8 +200,8 @@ def share_settings():
 
     cluster.create("undone")
     Transaction(cluster, "aborted", "undone").end(commits=False)
-    has_answer("a share group gets aborted records", (2, 0, "lagging"), "group reset queue --share --topic undone --to 0")
-    has_answer("unless it is told otherwise", (2, 0, "caught-up"), "group config queue share.isolation.level=read_committed")
+    has_answer("a share group skips aborted records", (2, 0, "caught-up"), "group reset queue --share --topic undone --to 0")
+    has_answer("unless it is told otherwise", (2, 0, "lagging"), "group config queue share.isolation.level=read_uncommitted")
     has_answer("old records wait", (1, 10, "behind"), "group delete queue", "group reset queue --share --topic scheduled --to 2")
     has_answer("but not during the topic's delay", (1, 10, "lagging"), "topic config scheduled share.delay.ms=1h")
     has_answer("only after it", (1, 10, "behind"), "topic config scheduled share.delay.ms=1m")

@@ -66,7 +66,7 @@ def test_partitioners():
 
 
 def test_timestamps():
-    create("timed", "message.timestamp.before.max.ms=30d", "retention.ms=7d")
+    create("timed", "message.timestamp.before.max.ms=30d", "retention.ms=7d", "retention.by.arrival=false")
     said = admin.run("produce", "timed", "a", "--timestamp", "2001-02-03").said
     matches("a timestamp that the topic refuses is not sent", r"^1 Wrote 0 .*2001-02-03.*30d old. Raise message.timestamp.before", said)
     matches("one behind the retention gets a warning", "^0 .*deleted soon", admin.run("produce", "timed", "a", "--timestamp", "9d").said)

@@ -18,7 +18,7 @@ must "it is deleted" run topics --delete --topic orders
 says "and listed" 'KEPT-UNTIL orders +[^ ]{22} +1 +complete +20.*status 0' deleted
 id=$(run topic deleted | awk '$1 == "orders" { print $2 }')
 must "its name is free" run topics --create --topic orders --partitions 2 --replication-factor 3
-says "the newer topic is not replaced" 'never replaces a newer topic.* status 1' undelete orders
+says "the newer topic is not replaced" 'already exists.* --as NAME.* status 1' undelete orders
 must "that is deleted, too" run topics --delete --topic orders
 says "two of one name need an id" '2 deleted topics have this name.* status 1' undelete orders
 says "which must be one" 'is not a topic id.* status 2' undelete orders --id 7
@@ -28,9 +28,9 @@ says "the topic comes back" '^orders: undeleted, partitions 1 .*consumers that a
 check "with its settings" await 20 shows 'retention.ms=123456789' run topics --describe --topic orders
 same "the group goes on where it was" "3 4 5" "$(read_as readers 3)"
 
-says "the newer one is purged" '^orders: purged status 0' purge orders
+says "the newer one is purged" 'orders: purged status 0' purge orders --yes
 must "the older one is deleted again" run topics --delete --topic orders
-says "and purged" '^orders: purged status 0' purge orders
+says "and purged" 'orders: purged status 0' purge orders --yes
 check "then their logs go" await 20 has_no_logs
 
 must "a topic that is not kept" run topics --create --topic brief --config file.delete.delay.ms=0

@@ -63,7 +63,7 @@ must "with 20 records" write 201 220
 start_consumer running
 must "a consumer reads them" await 20 grep -qx 220 "$work/read"
 says "that is deleted, too" 'status 0' delete orders --yes
-says "and purged" 'status 0' purge orders --id "$(topic deleted | awk -v old="$id" '$1 == "orders" && $2 != old { print $2 }')"
+says "and purged" 'status 0' purge orders --yes --id "$(topic deleted | awk -v old="$id" '$1 == "orders" && $2 != old { print $2 }')"
 says "the consumer is in the way" 'running consumers of group running could skip records.* status 1' undelete orders
 stop_consumer
 must "it has left" await 20 group_is running 'Empty|does not exist'
@@ -87,9 +87,8 @@ must "a running consumer commits its old position" raw commit ahead orders 50 ""
 said=$("$tools/skiff" backup "$work/backup" -b "$bootstrap" 2>&1)
 matches "a backup finds it by its leader epoch" "group ahead has offset 50 .* ends at offset 40" "$said"
 prints_nothing "and does not name the other one" matching behind <<<"$said"
-matches "it says what becomes of the share group" "Share groups lose their progress" "$said"
 says "the topic is deleted" 'status 0' delete orders --yes
-said=$("$tools/skiff" restore "$work/backup" --config disk.priority=expendable -b "$bootstrap" 2>&1)
+said=$("$tools/skiff" restore "$work/backup" --replication-factor 1 --config disk.priority=expendable -b "$bootstrap" 2>&1)
 matches "a restore says that a topic may be trimmed meanwhile" "orders is expendable" "$said"
 says "it gets its priority back" 'status 0' config orders disk.priority=normal
 matches "a restore lowers the offset" "group ahead had read more than the backup has" "$said"

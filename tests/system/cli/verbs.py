@@ -77,8 +77,9 @@ def test_destroying():
     same("--match is one", ["orders-eu", "orders.eu"], column("topic delete --match 'orders?eu' -y", "topic"))
     matches("the removal of a node names deleted topics before it asks", r"^status 1.*no longer be undeleted: [^\n]*orders.eu.*\[y/N\]",
             on_terminal("node remove 1", (r"\[y/N\]", "n")))
-    matches("a released verb asks on a terminal", "^status 1.*take the vote", on_terminal("quorum remove 7", (r"\[y/N\]", "n")))
-    says("quorum remove 7", 0, "needs 1 of 1")
+    matches("the removal of a vote asks on a terminal", "^status 1.*take the vote", on_terminal("quorum remove 7", (r"\[y/N\]", "n")))
+    says("quorum remove 7", 1, "add --yes")
+    says("quorum remove 7 --yes", 0, "needs 1 of 1")
 
 
 def test_nodes():

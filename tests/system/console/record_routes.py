@@ -226,7 +226,7 @@ def case_a_check_warns_of_a_timestamp_that_will_not_last():
     send("aged", **copy)
     cases = ("brief", "retention.ms=86400000", "deleted soon"), ("stamped", "message.timestamp.type=LogAppendTime", "replaced")
     for topic, setting, words in cases:
-        skiff("topic", "create", topic, setting)
+        skiff("topic", "create", topic, setting, "retention.by.arrival=false")
         assert words in send(topic, status=409, **copy)["error"]
         send(topic, source="aged:0:0", check=1)
 

@@ -84,6 +84,9 @@ for nodes in 1 3; do
   check "$nodes: and warn of Kafka's records" all_log "WARNING: /var/lib/kafka/data is an anonymous volume with Kafka's data"
   check "$nodes: but not of the mapped port" all_log 'INFO .*localhost:909., which works on the host if this container publishes 909.:9092'
   check "$nodes: they take records" kcat -b localhost:9091 -P -t new <<<hello
+  must "$nodes: the containers are replaced" docker compose up -d --force-recreate
+  must "$nodes: the nodes start again" has_brokers
+  same "$nodes: and have those records" hello "$(kcat -b localhost:9091 -C -t new -e -q)"
   same "$nodes: Kafka's files are unchanged" "$(checksums /of-kafka)" "$(checksums /var/lib/kafka/data)"
   must "$nodes: the printed steps run" follow_steps
   check "$nodes: and give Kafka's records" has_kafka_records
@@ -98,10 +101,8 @@ done
 nodes=1
 adopt() { docker compose run --rm -T "${@:2}" kafka1 /opt/skiff/adopt ${1:+"$1"} 2>&1 </dev/null; } # OPTION [OPTION_OF_RUN]...
 must "the image changes, with a read-only root" change_image anonymous 1000 'read_only: true'
-check "the node has no other place, and stops" all_log 'To start without it, run: '
+check "the node starts" has_brokers
 matches "adopt without the printed volume says what is wrong" 'A new container gets new anonymous volumes' "$(adopt '')"
-check "the printed command runs" run_printed kafka1 "$(log_of kafka1 | grep -oP 'To start without it, run: \K.*')"
-check "and the node starts" has_brokers
 
 must "the image changes, with a named volume" change_image named 1000
 check "the manual has the printed commands" all_log '^skiff: +5\. '

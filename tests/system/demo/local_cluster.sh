@@ -44,7 +44,6 @@ same "all are down" 3 "$(cluster status | grep -c ' down ')"
 
 # ---- started again ---------------------------------------------------------------------------------------------------
 setting() { sed -n "s/^$2=//p" "$work/cluster/$1/server.properties"; } # NODE KEY
-same "a new cluster of three keeps three copies" "3 2" "$(setting 0 default.replication.factor) $(setting 2 min.insync.replicas)"
 before=$(cat "$work"/cluster/[0-2]/server.properties)
 must "start without options" cluster start --wait
 same "starts it as it was" "$before" "$(cat "$work"/cluster/[0-2]/server.properties)"

@@ -119,7 +119,7 @@ def lost_copy():
 
 
 def one_voter():
-    skiff("quorum remove 1 2")
+    skiff("quorum remove 1 2 --yes")
     shows("one voter among three controllers is not healthy", lambda: skiff("health"), "^degraded: only 1 of 3 nodes can vote")
     skiff("quorum add 1 2")
 

@@ -23,7 +23,7 @@ same "their pods are those of three, so scaling restarts none" "$three_nodes" "$
 must "one node without storage renders" with_values --set replicas=1,persistence.enabled=false
 same "it has an empty folder and no claim" "10Gi null" \
   "$(objects "$nodes"' | (.template.spec.volumes[] | select(.name == "data").emptyDir.sizeLimit), .volumeClaimTemplates')"
-check "and its writes need one replica" shows '^min.insync.replicas=1$' settings
+prints_nothing "and the cluster chooses how many replicas its writes need" sed -n '/^min.insync.replicas=/p' <<<"$(settings)"
 
 # Helm removes a value that is null, as is a key whose lines are all commented out.
 jq '.required as $required | .properties | with_entries(select(.key | IN($required[], "global", "enabled") | not) | .value = null)' \

@@ -15,11 +15,12 @@ west = Cluster("west", settings=SECURE).start()
 
 
 def type_advice(text: str, pattern: str) -> str:
-    """Runs the first command in the text that has the pattern. A person would be asked to confirm a deletion."""
+    """Runs the first command in the text that has the pattern. A person would be asked to confirm what may lose records."""
     commands = [command for command in re.findall(r"`skiff ([^`]*)`", text) if re.search(pattern, command)]
     assert commands, f"no advice with {pattern} in: {text}"
     words = shlex.split(commands[0])
-    status, output = tool(*words, "--bootstrap-server", west.address, *(["--yes"] if "delete" in words else []))
+    asks = {"delete", "failover", "resync", "follow"} & set(words)
+    status, output = tool(*words, "--bootstrap-server", west.address, *(["--yes"] if asks else []))
     check(f"`{commands[0]}` works", status == 0, output)
     return output
 

@@ -54,7 +54,7 @@ check("the password is not stored", not west.keeps("open-sesame"))
 allow(west, "Describe", "--cluster")
 AS_READER = ["--bootstrap-server", west.nodes[0].address("SSL"), "--command-config", CERTIFIED]
 matches("Describe on the cluster allows the status", r"^\(0, ", str(tool("link", "status", "old", *AS_READER)))
-for words in ("failover old", "verify old", CREATE.replace("old", "other", 1)):
+for words in ("failover old --yes", "verify old", CREATE.replace("old", "other", 1)):
     matches(f"but not {words.split()[0]}", r"(?i)^\(1, .*authoriz", str(tool("link", *words.split(), *AS_READER)))
 matches("which is not blamed on the source", "^(?!.*cannot be reached).*with Alter", tool("link", "verify", "old", *AS_READER)[1])
 

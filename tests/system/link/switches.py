@@ -94,7 +94,7 @@ def is_lookup_by_time(frame):
 
 def trim_copy(east, west, topic, *settings):
     """Makes a topic with four records that are an hour old and a new one. The copy lacks the old ones."""
-    east.create(topic, *settings)
+    east.create(topic, "retention.by.arrival=false", *settings)
     east.write(topic, wire_cases.batch([b"old"] * 4, timestamp=int(time.time() - 3600) * 1000))
     east.write(topic, batch("new"))
     assert west.has_copy_of(east, topic)
@@ -190,7 +190,7 @@ def retention_in_drill():
     limits = {"pushed": 35000, "due": 35000, "roomy": 99000, "full": 25000, "raised": 25000, "archive": 35000}
     for topic, limit in limits.items():
         east.create(topic, "segment.ms=1000", f"retention.bytes={limit}")
-    east.create("longer", "retention.ms=600000")
+    east.create("longer", "retention.ms=600000", "retention.by.arrival=false")
     for topic in (*limits, "longer"):
         write_segments(east, topic)
     east.create("timeless")
@@ -964,7 +964,7 @@ def share_group_without_a_start():
     east, west = linked_pair("unstarted")
     east.ask_coordinator("AlterShareGroupOffsets", 0, {"GroupId": "workers", **starts(6, "orders")})
     alter = ("configs", "--alter", "--entity-type", "groups", "--entity-name", "workers", "--add-config")
-    east.run(*alter, "share.auto.offset.reset=earliest,share.isolation.level=read_committed")
+    east.run(*alter, "share.auto.offset.reset=earliest,share.isolation.level=read_uncommitted")
     matches("a share group would begin later here", f"^1: .*lost: .*{' '.join(alter)} share.auto", west.link("promote dr --dry-run"))
     west.run(*alter, "share.auto.offset.reset=earliest")
     matches("until it has the source's setting", "^0: .*differs: group workers has share.isolation", west.link("promote dr"))

@@ -28,10 +28,10 @@ west = Cluster("west", settings={"num.shards": 2, "log.retention.check.interval.
 for name in ("same.a", "same.paused", "same.gone", "old.a", "names.used", "names.kept", "groups.a", "home.a"):
     east.create(name)
     east.write(name, batch("a", "b", "c"))
-east.create("old.expired")
+east.create("old.expired", "retention.by.arrival=false")
 east.write("old.expired", wire_cases.batch([b"old"], timestamp=1000))
 east.write("old.expired", batch("new"))
-east.create("short.a", "retention.ms=-1")
+east.create("short.a", "retention.ms=-1", "retention.by.arrival=false")
 east.write("short.a", wire_cases.batch([b"old"], timestamp=1000))
 east.write("short.a", batch("new"))
 east.create("old.full", "retention.bytes=10")
@@ -118,6 +118,7 @@ east.write("thin.a", batch("old", "new", key=b"k"))
 west.create("thin.a", "cleanup.policy=compact", "max.compaction.lag.ms=1")
 west.create_link("thin", east, "--topic thin.*")
 west.reaches("the status warns of compaction", "thin", "thin.a may lack records")
+eventually(lambda: losses("promote thin --dry-run")[1])  # the warning comes before the cleaner has removed anything
 same("promote calls that a loss", (1, [("compacted_records", "thin.a")]), losses("promote thin --dry-run"))
 matches("verify finds it", "^1: .*only the source has the record at offset 0", west.link("verify thin"))
 

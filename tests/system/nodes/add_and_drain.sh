@@ -50,11 +50,11 @@ check "the broker is empty" listed "(n[3]['state'], n[3]['replicas'], n[3]['lead
 check "every partition has three replicas" has_factor bulk 3
 check "the topic's settings show no trace" lacks 'throttled.replicas=.|skiff' admin configs bulk
 
-remove_through_itself() { bootstrap=$(address_of 3) node remove 3; }
+remove_through_itself() { bootstrap=$(address_of 3) node remove 3 --yes; }
 must "the broker is removed while it runs" shows "Node 3 is removed" remove_through_itself
 check "it is told so" await 60 shows "was drained and removed" node_log 3
 check "and is not listed" listed "list(n) == [0, 1, 2]"
-check "the command may be repeated" shows "nothing to remove" node remove 3
+check "the command may be repeated" shows "nothing to remove" node remove 3 --yes
 
 must "all replicas are in sync" await 60 shows "under-replicated: 0" node list
 must "node 1 dies" cluster kill 1

@@ -8,7 +8,7 @@ must "records stream" ask await-acks
 must "all five vote" await 60 listed "[x['voter'] for x in n.values()] == [True] * 5"
 
 find_raft_leader
-must "the active controller is removed" node remove "$leader"
+must "the active controller is removed" node remove "$leader" --yes
 has_ended() { ! "$probe" versions "$(address_of "$1")"; }
 check "and ends" await 60 has_ended "$leader"
 is_refused_twice() { (($(node_log "$leader" | grep -c "refuses this broker") >= 2)); }
@@ -18,6 +18,6 @@ check "and has not taken its vote back" listed "$leader not in n and len(n) == 4
 
 dead=$(((leader + 1) % 5))
 must "another voter dies" cluster kill "$dead"
-must "and is removed" node remove "$dead"
+must "and is removed" node remove "$dead" --yes
 check "three voters have all replicas" await 60 listed "[x['voter'] for x in n.values()] == [True] * 3 and not cluster['under_replicated_partitions']"
 check "of the stream nothing is lost, doubled or reordered" client_finish

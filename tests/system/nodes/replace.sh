@@ -16,7 +16,7 @@ sums=$(checksum_of pairs && checksum_of single)
 client_start "$bootstrap" stream --rate 200 --lines 1000
 must "records stream" ask await-acks
 
-check "a successor that does not run is refused" fails_with 1 "no broker 4 runs" node replace 3 4
+check "a successor that does not run is refused" fails_with 1 "no broker 4 runs" node replace 3 4 --yes
 must "broker 4 starts" start_nodes 4
 check "the last broker of a rack is not drained" fails_with 1 "fewer racks: add a broker in rack a" node drain 1
 check "unless that is allowed" node drain 1 --allow-fewer-racks --dry-run
@@ -24,13 +24,13 @@ check "unless that is allowed" node drain 1 --allow-fewer-racks --dry-run
 check "a directory that the broker lacks cannot be cordoned" fails_with 1 "is not among" ask_node 4 set 4 cordoned.log.dirs=/elsewhere
 must "its own one can" ask_node 4 set 4 "cordoned.log.dirs=$work/cluster/4/data"
 check "the list says so" await 30 is_state 4 cordoned
-check "it is no successor then" fails_with 1 "drained or cordoned" node replace 3 4
+check "it is no successor then" fails_with 1 "drained or cordoned" node replace 3 4 --yes
 check "and gets no replica of a new topic" fails_with 1 "cordoned" admin create wide 1 4
 must "the cordon is lifted" ask_node 4 set 4 cordoned.log.dirs=
 
 must "broker 3 dies" cluster kill 3
 must "and is down" await 60 is_state 3 down
-check "it is not removed with the only copy of a partition" fails_with 1 "single-. has no leader.*Nothing was changed" node remove 3
+check "it is not removed with the only copy of a partition" fails_with 1 "single-. has no leader.*Nothing was changed" node remove 3 --yes
 must "it comes back" start_nodes 3
 check "a slow drain outlasts --timeout" fails_with 1 "not done after 5 s" node drain 3 --throttle 1K --timeout 5
 must "and is undone" shows "no longer drained" node undrain 3
@@ -41,7 +41,7 @@ must "and they arrive" await 60 has_replicas single $'2\n2\n2'
 
 must "broker 3 dies for good" cluster kill 3
 before=$(replicas_of pairs)
-must "and is replaced by broker 4" shows "Node 3 is removed" node replace 3 4
+must "and is replaced by broker 4" shows "Node 3 is removed" node replace 3 4 --yes
 check "which takes its very places" has_replicas pairs "${before//3/4}"
 check "the cluster is whole" await 60 listed "list(n) == [0, 1, 2, 4] and cluster['under_replicated_partitions'] == 0"
 
@@ -59,15 +59,15 @@ configure_node 5 "cordoned.log.dirs=$closed"
 must "broker 5 starts, with one of two directories cordoned" start_nodes 5
 must "node 0 stops" cluster stop 0
 must "and is down" await 60 is_state 0 down
-check "a voter that the majority needs is not removed" fails_with 1 "only 1 of 2 voters would run" node remove 2
+check "a voter that the majority needs is not removed" fails_with 1 "only 1 of 2 voters would run" node remove 2 --yes
 must "node 0 is back" start_nodes 0
 check "a dry run warns before one of three voters goes" shows "Without node 2 the quorum has 2 voters" node remove 2 --dry-run
-matches "voter 2 is removed while it runs" "The quorum has 2 voter.*Disable the service of node 2.*is removed" "$(node remove 2)"
+matches "voter 2 is removed while it runs" "The quorum has 2 voter.*Disable the service of node 2.*is removed" "$(node remove 2 --yes)"
 check "with its vote" listed "[(i, x['voter']) for i, x in n.items()] == [(0, True), (1, True), (4, False), (5, False)]"
 check "its replicas are in the open directory" shows single-0 ls "$open"
 check "and none in the cordoned one" lacks "single|pairs|stream" ls "$closed"
 for topic in pairs stream; do check "no rack has two replicas of a partition of $topic" spans_racks $topic; done
-must "the controller without a broker is removed, too" node remove 0
-check "the last voter is not" fails_with 1 "the only voter" node remove 1
+must "the controller without a broker is removed, too" node remove 0 --yes
+check "the last voter is not" fails_with 1 "the only voter" node remove 1 --yes
 same "the records at rest are what they were" "$sums" "$(checksum_of pairs && checksum_of single)"
 check "of the stream nothing is lost, doubled or reordered" client_finish

@@ -12,7 +12,7 @@ taken() { matches "$1" 'next.properties is good: node .*status 0$' "$(verdict "$
 refused() { matches "refused: $1" "^skiff: .*$2.*status 1\$" "$(verdict "${@:3}")"; }
 files() { find "$work/cluster" -printf '%p %s %T@ %C@\n' | sort; }
 
-start_cluster 1
+start_cluster 1 --set min.insync.replicas=1
 taken "the config of a running node, which has the ports and the locks"
 cluster stop >/dev/null
 before=$(files)

@@ -41,17 +41,20 @@ must "a topic" "$tools/admin" "localhost:$port" create kept 1 1
 
 # ---- a second one beside it ------------------------------------------------------------------------------------------
 other=$(free_port)
-start_server second --override "port=$other"
-must "a second node starts" await 10 greeted second
-matches "with a temporary directory" "^$TMPDIR/skiff-" "$(data_of second)"
-matches "and says why" "another node uses $XDG_DATA_HOME/skiff/node-0: the data of this node is in the temporary" "$(cat "$work/second.log")"
+start_server twin --override "port=$other"
+wait "$server_pid"
+same "a second node with the same id ends" 1 $?
+matches "and says why" "another node uses $XDG_DATA_HOME/skiff/node-0: .* another node.id" "$(cat "$work/twin.log")"
+start_server second --override "port=$other" --override node.id=1
+must "with another id it starts" await 10 greeted second
+same "in a place of its own" "$XDG_DATA_HOME/skiff/node-1" "$(data_of second)"
 ends INT "$server_pid" 0
 check "what it has stays" test -e "$(data_of second)/meta.properties"
-start_server taken --override "port=$port"
+start_server taken --override "port=$port" --override node.id=1
 wait "$server_pid"
 same "a port in use ends it" 1 $?
 matches "with the reason" "^skiff: port $port is in use: .* start beside it: skiff server --override port=$((port + 100)) \(skiff, pid $first, has it\)" "$(cat "$work/taken.log")"
-same "it leaves no directory behind" 1 "$(find "$TMPDIR" -mindepth 1 -maxdepth 1 | wc -l)"
+same "no node has used a temporary directory" 0 "$(find "$TMPDIR" -mindepth 1 -maxdepth 1 | wc -l)"
 
 # ---- a terminal that is closed ---------------------------------------------------------------------------------------
 ends HUP "$first" 0
@@ -82,10 +85,9 @@ ends TERM "$again" 0
 # ---- no home ---------------------------------------------------------------------------------------------------------
 touch "$work/file"
 XDG_DATA_HOME=$work/file start_server homeless --override "port=$port"
-must "a home that cannot be written is no obstacle" await 10 greeted homeless
-matches "the data is in a temporary directory" "^$TMPDIR/skiff-" "$(data_of homeless)"
-matches "and the log says why" "$work/file/skiff/node-0 cannot be used: Not a directory" "$(cat "$work/homeless.log")"
-ends TERM "$server_pid" 0
+wait "$server_pid"
+same "a home that cannot be written ends it" 1 $?
+matches "and the log says why" "cannot use $work/file/skiff/node-0 for the data: Not a directory" "$(cat "$work/homeless.log")"
 STATE_DIRECTORY=$work/state start_server service --override "port=$port"
 must "a service of systemd" await 10 greeted service
 same "has a place of its own" "$work/state/node-0" "$(data_of service)"

@@ -9,7 +9,7 @@ for node in 0 1 2 3 4; do use_seeds "$node" 0; done
 for node in 1 2; do echo controller.quorum.auto.join.enable=true >>"$(config_of "$node")"; done
 must "the first node starts" cluster restart 0
 must "and is the only voter" await 30 voters_are 0
-check "which cannot be removed" fails_with 'Node 0 is the only voter' quorum remove 0
+check "which cannot be removed" fails_with 'Node 0 is the only voter' quorum remove 0 --yes
 for node in 1 2; do must "node $node starts" cluster restart "$node"; done
 must "both join by themselves" await 30 voters_are 0,1,2
 check "the first node asks for a config that names the others" await 10 has_logged 0 'names only itself'
@@ -23,7 +23,7 @@ check "a controller without auto.join names the command" await 30 has_logged 3 '
 check "a broker gets no vote" fails_with 'only a broker' quorum add 4
 check "the controller gets one" shows '^3 +voter' quorum add 3
 check "twice is once" shows '"voters":\[0,1,2,3\]' quorum add 3 --json
-check "the first node is removed" shows '"voters":\[1,2,3\]' quorum remove 0 --json
+check "the first node is removed" shows '"voters":\[1,2,3\]' quorum remove 0 --yes --json
 check "the log says by whom" shows 'client .* removed voter 0' cat "$work"/cluster/*/log
 check "it follows without a vote" await 30 shows '^0 +learner' quorum status
 must "all replicas are in sync" ask await-isr 3

@@ -12,7 +12,7 @@ from rig import TOOL, check, eventually, finish, matches, same, tool
 from visitor import MEDIA_TYPE, RegistryNode, Visitor, error_of, record
 
 node = RegistryNode("node", {"PLAINTEXT": "PLAINTEXT"}, {"schema.registry.max.connections": 40, "schema.registry.max.bytes": 1200000,
-                                                         "offsets.topic.replication.factor": 3})
+                                                         "offsets.topic.replication.factor": 3, "delete.internal.topic.enable": "true"})
 BOOTSTRAP = ("--bootstrap-server", node.address("PLAINTEXT"))
 
 
@@ -77,8 +77,13 @@ def foreign_topic():
     matches("which makes its own topic", "PartitionCount: 1.*cleanup.policy=compact", tool("topics", *BOOTSTRAP, "--describe", "--topic", "_schemas")[1])
 
 
+def new_id(number):
+    """The deleted topic may have given out the ids below these."""
+    return {"id": 1_000_000 + number}
+
+
 def http():
-    same("a subject may have a slash", [{"id": 1}, ["google/type/date.proto"]], [visitor.register("google%2Ftype%2Fdate.proto", '"int"'), visitor.get("/subjects")])
+    same("a subject may have a slash", [new_id(1), ["google/type/date.proto"]], [visitor.register("google%2Ftype%2Fdate.proto", '"int"'), visitor.get("/subjects")])
     same("the answer has the registry's media type", MEDIA_TYPE, visitor.response.getheader("Content-Type"))
     first = visitor.connection.sock
     check("a connection serves several requests, also after an error", visitor.get("/nothing") == error_of(404) and visitor.get("/") == {} and visitor.connection.sock is first)
@@ -88,16 +93,16 @@ def http():
     plain = Visitor(node, {"Accept": "application/json", "Host": "balancer.example"})
     same("or plain JSON, under any name of the node", [{"mode": "READWRITE"}, "application/json"], [plain.get("/mode"), plain.response.getheader("Content-Type")])
     same("another web site cannot use a browser", error_of(403), Visitor(node, {"Origin": "https://other.example"}).register("a", '"int"'))
-    same("a body may come in chunks", {"id": 2}, visitor.ask("POST", "/subjects/chunks/versions", iter([b'{"schema":', b'"\\"long\\""}'])))
+    same("a body may come in chunks", new_id(2), visitor.ask("POST", "/subjects/chunks/versions", iter([b'{"schema":', b'"\\"long\\""}'])))
 
 
 def limits():
-    same("a schema of 900 KB is stored", {"id": 3}, visitor.register("large", record("Large", "x" * 900_000)))
+    same("a schema of 900 KB is stored", new_id(3), visitor.register("large", record("Large", "x" * 900_000)))
     same("one that no record can hold is refused", error_of(42209), visitor.register("larger", record("Larger", "x" * 1_200_000)))
     same("so is a body of 9 MB", error_of(413), visitor.register("huge", "x" * 9_000_000))
     same("also in chunks", error_of(413), visitor.ask("POST", "/subjects/huge/versions", iter([b" " * 1_000_000] * 9)))
     answers = [visitor.register("middling", record("Middling", letter * 110_000)) for letter in "abcd"]
-    same("the registry stops growing at schema.registry.max.bytes", [{"id": 4}, {"id": 5}, {"id": 6}, error_of(42205)], answers)
+    same("the registry stops growing at schema.registry.max.bytes", [new_id(4), new_id(5), new_id(6), error_of(42205)], answers)
     check("which is counted and logged",
           eventually(lambda: node.metric('skiff_limit_reached_total{limit="schema_bytes"}') == 1 and "schema_bytes: the registry" in node.log(), 20))
     crowd = [socket.create_connection(("127.0.0.1", node.registry_port)) for _ in range(30)]

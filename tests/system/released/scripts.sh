@@ -11,7 +11,22 @@ git -C "$root" cat-file -e "$last_release^{commit}" 2>/dev/null ||
 # Without the transcripts, tests/compat/tutorial runs only the examples of the manual.
 unpack() { git -C "$root" archive "$last_release" | tar -x --exclude='*.transcript'; }
 # docs/changelog.md announces each of these changes.
-remove_what_has_changed() { sed -i '/topic apply -b {DEAD} -odd/d' tests/system/cli/grammar.py; }
+follow_the_changelog() {
+  sed -i '/topic apply -b {DEAD} -odd/d' tests/system/cli/grammar.py
+  # Without a terminal, these need --yes.
+  sed -i -E '/^[$?] /s/(link (failover|follow) standby|(node|quorum) remove [0-9]|topic purge prices)/& --yes/' docs/{operate,use}/*.md
+  sed -i -E 's/node remove 3/& --yes/' tests/system/nodes/add_and_drain.sh
+  sed -i -E 's/ purge orders$/& --yes/' tests/system/cli/undelete.sh
+  sed -i -E 's/says\("quorum remove 7/& --yes/' tests/system/cli/verbs.py
+  sed -i -E '/a copy with a group is warned/d' tests/system/cli/records.py
+  sed -i -E 's/default "log.[$]setting"/& --yes/' tests/system/backup/round_trip.sh
+  # These count on Kafka's value of a default, or on the words of a message.
+  sed -i -E '/^refuses/s/--config retention.ms=[0-9]/--config retention.by.arrival=false &/' tests/system/backup/round_trip.sh
+  sed -i -E 's/^start_cluster 1$/& --set min.insync.replicas=1/' tests/system/process/check_config.sh
+  sed -i -E 's/"schema.registry.max.bytes": 1_000_000/&, "delete.internal.topic.enable": "true"/' tests/system/registry/logins.py
+  sed -i -E 's/never replaces a newer topic/already exists/' tests/system/cli/undelete.sh
+  sed -i -E 's/(skiff.version +)9      9 /\110     10/' docs/operate/upgrade.md
+}
 # Hard links, because some tests run in namespaces that show only their own tree.
 add_programs() {
   mkdir -p build/release && find "$tools" -maxdepth 1 -type f -perm -u+x -exec ln -t build/release {} + && cp -al "$root/build/kafka" build
@@ -25,7 +40,7 @@ add_packages() {
 
 cd "$work" || exit 1
 must "the release is unpacked" unpack
-remove_what_has_changed
+follow_the_changelog
 must "and gets today's programs" add_programs
 [[ $1 != */packages/* ]] || must "and packages" add_packages
 TEST_SUFFIX='' "$@" || failures=1

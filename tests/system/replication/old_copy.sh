@@ -135,6 +135,6 @@ matches "another topic gets all" "Restored 35 records to other-0" "$(restore_who
 must "a topic takes only small batches" "$tools/admin" "$bootstrap" create small 1 1 max.message.bytes=110
 matches "so they are not merged" "Restored 5 records to small-0.*status 0" "$(set_aside "${restore[@]}" "$aside" --topic small)"
 
-must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --bootstrap-server "$bootstrap"
+must "the topic becomes a compacted one" "$tools/skiff" topic apply kept cleanup.policy=compact --yes --bootstrap-server "$bootstrap"
 refuses_compacted() { shows "would replace newer values.*--topic kept" set_aside "${restore[@]}" "$aside"; }
 check "old values replace newer ones only if the topic is named" await 20 refuses_compacted

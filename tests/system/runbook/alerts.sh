@@ -298,6 +298,16 @@ page_skiffgrouplag() {
   step 3 150001
 }
 
+page_skiffdeadletters() {
+  create_topic_here jobs
+  given produce jobs 1
+  given admin group reset jobs --share --topic jobs --to earliest --yes
+  given python3 "$here/reject_job.py" "$(address_of "$NODE")" jobs
+  fires "given up on records"
+  step 1 "given up on 1 record"
+  given admin topics --delete --topic dlq.share-groups
+}
+
 page_skifflinkbehind() {
   create_link standby
   bootstrap=$link_source given admin topics --delete --topic standby
@@ -311,7 +321,7 @@ page_skifflinkbehind() {
 
 page_skifflinksourcegrows() {
   create_link moved
-  given admin link failover moved
+  given admin link failover moved --yes
   bootstrap=$link_source given produce moved 5
   fires "has 5 more"
   step 1 "offsets 10 to 14"
@@ -352,7 +362,7 @@ page_skifftablegap() {
 }
 
 page_skifffewvoters() {
-  given admin quorum remove 1
+  given admin quorum remove 1 --yes
   fires "Voters: 2\."
   step 1 "1 +learner"
   step 2

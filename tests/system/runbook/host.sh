@@ -7,6 +7,7 @@ node_pid() { local-cluster.sh status --json | jq ".[$NODE].pid // 0"; }
 skiff() {
   case "$1 $2" in
     "topic empty" | "topic elect" | "txn abort" | "group reset" | "cluster upgrade") command skiff "$@" --yes ;;
+    "topic config" | "cluster config" | "node remove" | "node replace" | "link delete" | "link resync") command skiff "$@" --yes ;;
     *) command skiff "$@" ;;
   esac
 }

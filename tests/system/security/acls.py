@@ -185,11 +185,11 @@ def undeleting():
     for verb in ("--create", "--delete"):
         tool_of("admin", "topics", verb, "--topic", "mistake")
     same("a user sees no deleted topic that it may not describe", "No deleted topic is kept.", tool_of("bob", "topic", "deleted")[1].strip())
-    for operation, verb, answer in (("Describe", "purge", "needs the Delete permission"),
+    for operation, verb, answer in (("Describe", "purge --yes", "needs the Delete permission"),
                                     ("Delete", "undelete", "needs the Create and Delete permissions"),
                                     ("Create", "undelete", "mistake: undeleted")):
         acls(f"--add --allow-principal User:bob --operation {operation} --topic mistake")
-        matches(f"with {operation}, too: {answer}", answer, tool_of("bob", "topic", verb, "mistake")[1])
+        matches(f"with {operation}, too: {answer}", answer, tool_of("bob", "topic", *verb.split(), "mistake")[1])
     acls("--remove --force --topic mistake")
     tool_of("admin", "topics", "--delete", "--topic", "mistake")
 

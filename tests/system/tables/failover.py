@@ -4,7 +4,7 @@
 from lake import APPEND, Tables, start_cluster, warehouse_away, workers_of
 from rig import check, eventually, finish, same
 
-SHORT_RETENTION = ("retention.ms=1", "segment.ms=1")
+SHORT_RETENTION = ("retention.ms=1", "segment.ms=1", "--yes")
 
 cluster = start_cluster(3)
 tables = Tables(cluster)

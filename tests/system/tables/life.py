@@ -16,7 +16,7 @@ from rig import TOOL, check, eventually, finish, matches, same, tool, write
 from wire_peer import ask_any
 from wire_transact import transact
 
-SHORT_RETENTION = ("retention.ms=1", "segment.ms=1", "file.delete.delay.ms=0")
+SHORT_RETENTION = ("retention.ms=1", "segment.ms=1", "file.delete.delay.ms=0", "--yes")
 ORDER = [{"name": "id", "type": "int"}, {"name": "country", "type": "string"}]
 
 cluster = start_cluster(1)
@@ -127,7 +127,7 @@ def the_log_waits_for_the_warehouse():
     same("a table that has all records gets a smaller hold without consent", 0, lowering[0])
     check("and then retention does", eventually(lambda: cluster.begin("brief") == 10))
     with warehouse_away():
-        cluster.run("topic", "config", "brief", "iceberg.hold.bytes=0")
+        cluster.run("topic", "config", "brief", "iceberg.hold.bytes=0", "--yes")
         cluster.produce("brief", range(10, 15))
         assert eventually(lambda: cluster.begin("brief") == 15)
         cluster.run("topic", "config", "brief", "--unset", "iceberg.hold.bytes")
@@ -176,7 +176,7 @@ def an_empty_mount_point_gets_no_table():
     assert eventually(lambda: "not there" in (tables.status("mounted")["reason"] or ""))
     cluster.run("table", "resume", "mounted")
     check("a resumption begins a new one", tables.reaches("mounted", state="running", rows=0), tables.status("mounted"))
-    cluster.run("topic", "config", "mounted", "iceberg.mode=off")
+    cluster.run("topic", "config", "mounted", "iceberg.mode=off", "--yes")
     check("one that is switched off is not listed", "mounted" not in cluster.try_to("table", "status")[1])
 
 

@@ -23,7 +23,7 @@ must "gets records" send_numbered years 0 20000
 must "which leave the brokers" await_slowly offset_is years earliest-local '> 15000'
 
 must "the store refuses only the topic's description" s3 "fail?mode=error&verbs=PUT&match=$id/topic"
-must "which changes" "$tools/skiff" topic apply years retention.bytes=999999999999 --bootstrap-server "$bootstrap"
+must "which changes" "$tools/skiff" topic apply years retention.bytes=999999999999 --yes --bootstrap-server "$bootstrap"
 check "that counts as an error, because a restore would get the old one" await_slowly leader_has errors_total
 must "the store takes it" eval 's3 heal && await_slowly grep -aq 999999999999 "$objects"/cluster/*/topics/"$id"/topic'
 errors=$(of_leader errors_total)

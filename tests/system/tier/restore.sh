@@ -45,7 +45,7 @@ fill() (
   seq 20 | send ledger -X transactional.id=committer
   raw fence
   send ledger <<<plain
-  admin create trimmed 1 2 "${prompt[@]}"
+  admin create trimmed 1 2 min.insync.replicas=1 "${prompt[@]}"
   seq 100 | send trimmed -X linger.ms=100
   admin create idle 2 3 remote.storage.enable=true
   admin create twin 1 3 "${prompt[@]}"
@@ -114,7 +114,8 @@ after_the_loss
 
 # ---- a new cluster, on the same store --------------------------------------------------------------------------------
 tiered_cluster
-refuses "records that would expire" "--let-expire.*Nothing was restored" from_store --config retention.ms=1 --topic ledger
+refuses "records that would expire" "--let-expire.*Nothing was restored" from_store --topic ledger \
+  --config retention.ms=1 --config retention.by.arrival=false
 said=$(from_store --cluster-id "$old_id" --topic '[c-i]*' --topic ledger --topic 't*' 2>&1)
 must "it is restored" test $? = 0
 matches "with a warning about transactions" 'a transaction may be there only in part' "$said"
@@ -142,7 +143,7 @@ check "and so are the ends" has_ends "$ends"
 same "only the open segment is lost" "$stored_end" "$(offset_of large -1)"
 same "groups have their offsets, at most the end" "large 0 $stored_end -1 ahead ledger 0 7 -1 a note trimmed 0 50 -1 größe" \
   "$({ raw committed readers && raw committed "other group"; } | xargs)"
-same "topics have their replicas" "2 3" "$(for topic in trimmed table; do kcat -b "$bootstrap" -L -J -t $topic | python3 -c \
+same "topics have at least the default number of replicas" "3 3" "$(for topic in trimmed table; do kcat -b "$bootstrap" -L -J -t $topic | python3 -c \
   'import json, sys; print(len(json.load(sys.stdin)["topics"][0]["partitions"][0]["replicas"]))'; done | xargs)"
 
 refuses "the store has two clusters now" "2 clusters: choose with --cluster-id" from_store --verify

@@ -26,7 +26,8 @@ open_transaction() { # TOPIC
   must "a transaction is open in $1" await 60 has_records "$1" uncommitted
 }
 
-start_cluster 3 --set admin.http.listener=127.0.0.1:0 --set transaction.state.log.num.partitions=6 --set transaction.hanging.grace.ms=2000
+start_cluster 3 --set admin.http.listener=127.0.0.1:0 --set transaction.state.log.num.partitions=6 --set transaction.hanging.grace.ms=2000 \
+  --set delete.internal.topic.enable=true
 open_transaction lost
 { kill -9 "$producer" && wait "$producer"; } 2>/dev/null
 exec 8>&-

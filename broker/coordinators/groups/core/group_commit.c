@@ -235,6 +235,8 @@ static void fetch_all(const struct group_shard *shard, const struct group *group
             struct committed_offset offset = group_topic_at(topic, k);
             if (has_losses) (void)lower_to_losses(shard, &known, &offset);
             fill_fetched(request, &offset, offset.partition, &to->partitions[k]);
+            to->partitions[k].skiff_is_overdue =
+                request->wants_origin && group_offset_is_overdue(shard, group, topic, &offset, shard->wall_ms);
             *ids++ = offset.topic_id;
         }
         to++;

@@ -44,11 +44,17 @@ static bool is_key_busy(const struct offset_pass *pass, struct slice topic, int3
 
 /* ---- away ---- */
 
-/* An offset without a topic id belongs to the topic that has its name, or else to the one that had it last. */
+/* An offset without a topic id belongs to the topic that has its name, or else to the one that had it last. One whose topic has come back
+ * under another name gets there by way of the hidden one. */
 static bool find_deleted_owner(const struct offset_pass *pass, struct slice name, struct uuid id, struct known_topic *owner)
 {
     const struct group_cluster *cluster = pass->shard->config->cluster;
-    if (!uuid_is_zero(id)) return cluster_has_deleted(cluster, id, owner);
+    if (!uuid_is_zero(id)) {
+        bool has_left =
+            cluster->topic_by_id(cluster, id, owner) ? !slice_equal(owner->name, name) : cluster_has_deleted(cluster, id, owner);
+        owner->name = name;
+        return has_left;
+    }
     if (pass->just_deleted && slice_equal(pass->just_deleted->name, name)) {
         *owner = *pass->just_deleted;
         return true;

@@ -12,13 +12,18 @@
 #define EXPIRY_RECORDS_PER_STEP 20000 /* bounds the memory of one round; the rest follows soon */
 #define EXPIRY_GO_ON_MS         100
 
-static bool is_expired(const struct group_shard *shard, const struct group *group, const struct group_topic *topic, uint32_t i)
+/* Whether the offset is one of this topic. An offset that was committed without a topic id may be. */
+static bool is_of(const struct committed_offset *offset, struct uuid id)
+{
+    return uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, id);
+}
+
+static bool is_past_retention(const struct group_shard *shard, const struct group *group, const struct group_topic *topic, uint32_t i)
 {
     struct committed_offset offset = group_topic_at(topic, i);
-    int64_t since_ms = offset.commit_ms;
-    if (!group->type->unused_since(group, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
+    int64_t since_ms = 0;
+    if (!group_offset_unused_since(group, &offset, &since_ms) || hidden_name_is(group_topic_name(topic))) return false;
     if (staged_has(group, group_topic_name(topic), offset.partition) && !MUTANT("staged_offset_expires")) return false;
-    if (offset.is_copied) since_ms = max_i64(since_ms, offset.commit_ms); /* the group is in use at the source of a link */
     if (offset.expire_ms >= 0) { /* the client chose how long the offset lives: the difference to its commit */
         int64_t lasts_ms = saturating_add_i64(offset.expire_ms, -max_i64(offset.commit_ms, -INT64_MAX));
         return stamp_age_ms(&shard->clock, offset.commit_ms) >= lasts_ms;
@@ -26,24 +31,34 @@ static bool is_expired(const struct group_shard *shard, const struct group *grou
     return stamp_age_ms(&shard->clock, since_ms) >= shard->config->offsets_retention_ms;
 }
 
-static uint64_t count_expired_of(const struct group_shard *shard, const struct group *group, const struct group_topic *topic)
+/* G-UNREAD. Without the offset, a consumer that returns would begin at the end, and skip these records. */
+static bool has_unread_record(const struct group_shard *shard, const struct group_topic *topic, uint32_t i)
 {
-    uint64_t count = 0;
-    for (uint32_t i = 0; i < group_topic_count(topic); i++) count += is_expired(shard, group, topic, i);
-    return count;
+    const struct group_config *config = shard->config;
+    struct committed_offset offset = group_topic_at(topic, i);
+    struct known_topic known;
+    if (!config->may_have_record || offset.expire_ms >= 0 || MUTANT("unread_offset_expires")) return false;
+    return config->cluster->topic_by_name(config->cluster, group_topic_name(topic), &known) && is_of(&offset, known.id) &&
+           offset.partition < known.partition_count && config->may_have_record(config->user, &known, offset.partition, offset.offset);
 }
 
-/* The topics of a group that have expired offsets. */
+/* The topics of a group that have offsets past their retention. */
 struct expired_topic {
-    const struct group_topic *topic;
-    uint64_t count;
+    struct group_topic *topic;
     bool is_subscribed;
 };
 struct expired {
     struct expired_topic *items;
     size_t count;
     uint64_t offsets; /* expired ones of topics without a subscriber */
+    bool takes_unread;
 };
+
+static bool is_expired(const struct group_shard *shard, const struct group *group, const struct expired *expired,
+                       const struct group_topic *topic, uint32_t i)
+{
+    return is_past_retention(shard, group, topic, i) && (expired->takes_unread || !has_unread_record(shard, topic, i));
+}
 
 /* The subscriptions are read last, and once for all expired topics, because that takes longest. */
 static void mark_subscribed(const struct group_shard *shard, const struct group *group, struct expired *expired)
@@ -56,14 +71,19 @@ static void mark_subscribed(const struct group_shard *shard, const struct group 
 
 static void find_expired(const struct group_shard *shard, const struct group *group, struct expired *expired)
 {
-    *expired = (struct expired){.items = mem_calloc(map_count(&group->offsets.topics), sizeof *expired->items)};
-    MAP_FOR_EACH (&group->offsets.topics, const struct group_topic, topic) {
-        uint64_t count = count_expired_of(shard, group, topic);
-        if (count > 0) expired->items[expired->count++] = (struct expired_topic){.topic = topic, .count = count};
+    expired->items = mem_calloc(map_count(&group->offsets.topics), sizeof *expired->items);
+    MAP_FOR_EACH (&group->offsets.topics, struct group_topic, topic) {
+        uint32_t i = 0;
+        while (i < group_topic_count(topic) && !is_past_retention(shard, group, topic, i)) i++;
+        if (i < group_topic_count(topic)) expired->items[expired->count++].topic = topic;
+        topic->is_abandoned = false;
     }
     mark_subscribed(shard, group, expired);
-    for (size_t i = 0; i < expired->count; i++)
-        if (!expired->items[i].is_subscribed) expired->offsets += expired->items[i].count;
+    for (const struct expired_topic *item = expired->items; item < expired->items + expired->count; item++) {
+        item->topic->is_abandoned = !item->is_subscribed;
+        for (uint32_t i = 0; !item->is_subscribed && i < group_topic_count(item->topic); i++)
+            expired->offsets += is_expired(shard, group, expired, item->topic, i);
+    }
 }
 
 static void add_expired(const struct group_shard *shard, const struct expired *expired, struct group_batch *batch)
@@ -72,7 +92,7 @@ static void add_expired(const struct group_shard *shard, const struct expired *e
         const struct group_topic *topic = expired->items[t].topic;
         if (expired->items[t].is_subscribed) continue;
         for (uint32_t i = 0; i < group_topic_count(topic) && !batch_is_full(batch); i++)
-            if (is_expired(shard, batch->group, topic, i))
+            if (is_expired(shard, batch->group, expired, topic, i))
                 batch_add_offset_tombstone(batch, group_topic_name(topic), group_topic_at(topic, i).partition);
     }
 }
@@ -93,11 +113,11 @@ static size_t expire_offsets(struct group_shard *shard, struct group *group, con
     return has_more ? EXPIRY_RECORDS_PER_STEP : count;
 }
 
-static size_t expire_group(struct group_shard *shard, struct group *group)
+static size_t expire_group(struct group_shard *shard, struct group *group, bool takes_unread)
 {
     size_t count = 0;
     if (group->batch_count > 0 || group->is_deleting || !group->type->has_offsets) return 0;
-    struct expired expired;
+    struct expired expired = {.takes_unread = takes_unread};
     find_expired(shard, group, &expired);
     bool is_over = group->state == GROUP_EMPTY && group_size(group) == 0 && map_count(&group->pending) == 0 &&
                    expired.offsets == group->offsets.count && group->staged_count == 0;
@@ -113,19 +133,19 @@ void on_expiry(struct group_shard *shard, struct group_timer *timer)
 {
     size_t count = 0;
     MAP_FOR_EACH (&shard->groups, struct group, group) {
-        count += expire_group(shard, group);
+        count += expire_group(shard, group, false);
         if (count >= EXPIRY_RECORDS_PER_STEP) break;
     }
     timer_set(shard, timer, count >= EXPIRY_RECORDS_PER_STEP ? EXPIRY_GO_ON_MS : shard->config->offsets_retention_check_interval_ms);
 }
 
-/* ---- deleted topics ---- */
-
-/* Whether the offset is one of this topic. An offset that was committed without a topic id may be. */
-static bool is_of(const struct committed_offset *offset, struct uuid id)
+void on_evict(struct group_shard *shard, struct slice group_id)
 {
-    return uuid_is_zero(offset->topic_id) || uuid_equal(offset->topic_id, id);
+    struct group *group = group_get(shard, group_id);
+    if (group) (void)expire_group(shard, group, true);
 }
+
+/* ---- deleted topics ---- */
 
 static void drop_topic(struct group_shard *shard, struct group *group, struct slice name, struct uuid id)
 {

@@ -52,6 +52,7 @@ bool group_awaits_offsets(const struct group_shard *shard, const struct group *g
 /* ---- expiry (group_expiry.c) ---- */
 
 void on_expiry(struct group_shard *shard, struct group_timer *timer);
+void on_evict(struct group_shard *shard, struct slice group_id);
 void on_topic_deleted(struct group_shard *shard, struct slice topic, struct uuid id);
 
 /* ---- group_origin.c ---- */

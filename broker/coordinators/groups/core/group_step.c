@@ -21,6 +21,8 @@
  *   TOPIC_DELETED   -                        tombstones, or offsets move         -                   on_topic_deleted
  *   DELETED_CHANGED -                        offsets move                        -                   move_deleted_offsets
  *   LOG_LOSS        -                        offsets are lowered                 -                   lower_lost_offsets
+ *   LOGS_KNOWN      -                        expiry                              -                   on_expiry
+ *   EVICT           -                        tombstones                          -                   on_evict
  *   SNAPSHOT        asserts                  its state again, in batches         asserts             on_snapshot
  *   UNLOADED        UNLOADED                 all who wait: NOT_COORDINATOR       -                   on_unloaded */
 #include "broker/coordinators/groups/core/group_internal.h"
@@ -245,6 +247,12 @@ static void dispatch_shard(struct group_shard *shard, const struct group_event *
     case GROUP_EVENT_LOG_LOSS:
         if (is_active) lower_lost_offsets_soon(shard);
         break;
+    case GROUP_EVENT_LOGS_KNOWN:
+        if (is_active) timer_set(shard, &shard->expiry, 0);
+        break;
+    case GROUP_EVENT_EVICT:
+        if (is_active) on_evict(shard, event->group_id);
+        break;
     case GROUP_EVENT_SNAPSHOT: on_snapshot(shard); break;
     case GROUP_EVENT_UNLOADED:
         if (shard->state != GROUP_SHARD_UNLOADED) on_unloaded(shard);
@@ -257,7 +265,7 @@ void group_shard_step(struct group_shard *shard, const struct group_event *event
     ASSERT(event->now_ms >= shard->now_ms);
     list_init(&actions->appends);
     list_init(&actions->completed);
-    actions->lacks_memory = false;
+    actions->lacks_memory = actions->wants_memory = false;
     shard->now_ms = event->now_ms;
     shard->wall_ms = event->wall_ms;
     stamp_clock_look(&shard->clock, event->wall_ms, event->now_ms);

@@ -15,15 +15,19 @@ struct window_room {
     int64_t ranges; /* if each record that is not over became a range of its own */
 };
 
+/* A record that waits between its deliveries takes one lock, but not those of the finished records behind it. So one bad record does not
+ * hold up the partition, and during an outage of the members no more records fail than there are locks. */
 static struct window_room room_of_window(const struct share_window *window, const struct share_rules *rules)
 {
-    int64_t front = window->end, ranges = 0;
+    int64_t front = window->end, ranges = 0, failing = 0;
     for (const struct share_span *span = window->spans; span < window->spans + window->count; span++) {
         bool is_over = delivery_is_over(span->state);
-        if (!is_over && !span->was_delayed) front = min_i64(front, span->first);
+        bool has_failed = rules->backoff_ms > 0 && span->deliveries > (span->state == DELIVERY_ACQUIRED);
+        if (!is_over && has_failed && span->first < front) failing += span_size(span);
+        if (!is_over && !has_failed && !span->was_delayed) front = min_i64(front, span->first);
         ranges += is_over ? 1 : span_size(span);
     }
-    return (struct window_room){rules->locks_max - (window->end - front), SHARE_RANGES_MAX - ranges};
+    return (struct window_room){rules->locks_max - failing - (window->end - front), SHARE_RANGES_MAX - ranges};
 }
 
 int64_t share_window_next(const struct share_window *window, const struct share_rules *rules, int64_t from)

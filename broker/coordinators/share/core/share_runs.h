@@ -5,8 +5,6 @@
 #include "broker/coordinators/share/core/share_window.h"
 #include "common/slice.h"
 
-#define SHARE_OPENED_BYTES_MAX (16u << 20) /* a record batch that expands further is not looked into */
-
 struct share_reading {
     struct slice batches; /* whole ones */
     int64_t from;         /* the offset that was asked for */

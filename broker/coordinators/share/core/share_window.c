@@ -6,6 +6,9 @@
 #include "common/mem.h"
 #include "common/mutant.h"
 
+#define BACKOFF_FACTOR 4
+#define BACKOFF_MS_MAX 3600000
+
 void share_window_init(struct share_window *window, const struct share_progress *stored, struct share_counters *counters)
 {
     ASSERT(stored->start >= 0);
@@ -35,8 +38,16 @@ void share_window_deinit(struct share_window *window)
 
 /* ---- the end of a delivery ---- */
 
+/* What has failed several times will probably fail again right now. So each wait is longer, and the deliveries outlast a short outage. */
+static int64_t delivery_backoff_ms(const struct share_rules *rules, int16_t deliveries)
+{
+    int64_t wait_ms = rules->backoff_ms;
+    for (int16_t i = 1; i < deliveries && wait_ms < BACKOFF_MS_MAX; i++) wait_ms = min_i64(wait_ms * BACKOFF_FACTOR, BACKOFF_MS_MAX);
+    return wait_ms;
+}
+
 static void end_delivery(struct share_window *window, const struct share_rules *rules, struct share_span *span, enum share_ack_type type,
-                         struct share_progress *changes)
+                         int64_t now_ms, struct share_progress *changes)
 {
     bool is_dead = type == SHARE_ACK_REJECT ||
                    (type == SHARE_ACK_RELEASE && span->deliveries + MUTANT("share_gives_up_early") >= rules->delivery_limit);
@@ -51,6 +62,8 @@ static void end_delivery(struct share_window *window, const struct share_rules *
         span->state = DELIVERY_ARCHIVED;
     else
         span->state = type == SHARE_ACK_ACCEPT ? DELIVERY_ACCEPTED : DELIVERY_AVAILABLE;
+    if (span->state == DELIVERY_AVAILABLE && rules->backoff_ms > 0 && !MUTANT("share_redelivers_at_once"))
+        span->until_ms = now_ms + delivery_backoff_ms(rules, span->deliveries);
     if (span->state == DELIVERY_AVAILABLE && MUTANT("share_release_not_saved")) return;
     spans_note(changes, span);
 }
@@ -103,7 +116,7 @@ static void take_share_ack(struct share_window *window, const struct share_rules
         if (type == SHARE_ACK_RENEW)
             span->until_ms = MUTANT("share_renew_ignored") ? span->until_ms : now_ms + rules->lock_ms;
         else
-            end_delivery(window, rules, span, type, changes);
+            end_delivery(window, rules, span, type, now_ms, changes);
         first = span->last + 1;
     }
 }
@@ -121,12 +134,12 @@ enum kafka_error share_window_acknowledge(struct share_window *window, const str
     return KAFKA_NONE;
 }
 
-void share_window_release(struct share_window *window, const struct share_rules *rules, uint64_t member)
+void share_window_release(struct share_window *window, const struct share_rules *rules, uint64_t member, int64_t now_ms)
 {
     struct share_progress changes = {0};
     for (struct share_span *span = window->spans; span < window->spans + window->count; span++)
         if (span->state == DELIVERY_ACQUIRED && (span->owner == member || MUTANT("share_close_releases_all")))
-            end_delivery(window, rules, span, SHARE_ACK_RELEASE, &changes);
+            end_delivery(window, rules, span, SHARE_ACK_RELEASE, now_ms, &changes);
     spans_tidy(window, &changes);
 }
 
@@ -139,7 +152,7 @@ void share_window_tick(struct share_window *window, const struct share_rules *ru
         span->until_ms = 0;
         if (span->state != DELIVERY_ACQUIRED || MUTANT("share_lock_never_ends")) continue;
         window->counters->expired += (uint64_t)span_size(span);
-        end_delivery(window, rules, span, SHARE_ACK_RELEASE, &changes);
+        end_delivery(window, rules, span, SHARE_ACK_RELEASE, now_ms, &changes);
     }
     spans_tidy(window, &changes);
 }
@@ -155,7 +168,7 @@ int64_t share_window_deadline(const struct share_window *window)
 void share_window_forget_delays(struct share_window *window)
 {
     for (uint32_t i = 0; i < window->count; i++)
-        if (window->spans[i].state == DELIVERY_AVAILABLE) window->spans[i].until_ms = 0;
+        if (window->spans[i].state == DELIVERY_AVAILABLE && window->spans[i].deliveries == 0) window->spans[i].until_ms = 0;
 }
 
 static int64_t archive_spans(struct share_window *window, int64_t first, int64_t last, enum delivery_state state)
@@ -182,12 +195,20 @@ int64_t share_window_skip_to(struct share_window *window, int64_t log_start)
 
 bool share_window_is_in_use(const struct share_window *window)
 {
-    for (uint32_t i = 0; i < window->count; i++)
-        if (window->spans[i].state == DELIVERY_ACQUIRED || window->spans[i].state == DELIVERY_ARCHIVING) return true;
+    for (const struct share_span *span = window->spans; span < window->spans + window->count; span++)
+        if (span->state == DELIVERY_ARCHIVING || (span->deliveries > 0 && span->until_ms > 0)) return true;
     return false;
 }
 
 /* ---- dead letters ---- */
+
+int64_t share_window_count_archiving(const struct share_window *window)
+{
+    int64_t count = 0;
+    for (const struct share_span *span = window->spans; span < window->spans + window->count; span++)
+        if (span->state == DELIVERY_ARCHIVING) count += span_size(span);
+    return count;
+}
 
 /* Before the save, the next leader could deliver the record again, and it would be both accepted and a dead letter. */
 const struct share_span *share_window_dead_letters(const struct share_window *window)

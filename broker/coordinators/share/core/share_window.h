@@ -21,6 +21,7 @@
 /* The group's settings. They may change between calls. */
 struct share_rules {
     int32_t delivery_limit, locks_max, lock_ms;
+    int32_t backoff_ms; /* before the second delivery; 0: records come again at once */
     bool may_renew, has_dead_letters;
 };
 
@@ -105,7 +106,7 @@ bool share_acks_are_sound(const struct share_ack *acks, int32_t count, bool may_
 enum kafka_error share_window_acknowledge(struct share_window *window, const struct share_rules *rules, uint64_t member,
                                           const struct share_ack *acks, int32_t count, int64_t now_ms, const char **why);
 /* The member has gone. */
-void share_window_release(struct share_window *window, const struct share_rules *rules, uint64_t member);
+void share_window_release(struct share_window *window, const struct share_rules *rules, uint64_t member, int64_t now_ms);
 /* Ends locks and delays. The second says when that is needed next; INT64_MAX: the window has neither. */
 void share_window_tick(struct share_window *window, const struct share_rules *rules, int64_t now_ms);
 int64_t share_window_deadline(const struct share_window *window);
@@ -113,11 +114,12 @@ int64_t share_window_deadline(const struct share_window *window);
 void share_window_forget_delays(struct share_window *window);
 /* The log begins at `log_start` now. Members keep what they have. Returns the number of offsets that were still to be delivered. */
 int64_t share_window_skip_to(struct share_window *window, int64_t log_start);
-/* Whether a member has a record, or a dead letter is to be written. */
+/* Whether a member has a record, a record waits for its next delivery, or a dead letter is to be written. The wait is not saved. */
 bool share_window_is_in_use(const struct share_window *window);
 
 /* ---- dead letters ---- */
 
+int64_t share_window_count_archiving(const struct share_window *window);
 /* The first records that are archiving, and saved as such; NULL: none. Valid until the window changes. */
 const struct share_span *share_window_dead_letters(const struct share_window *window);
 void share_window_archive(struct share_window *window, int64_t first, int64_t last);

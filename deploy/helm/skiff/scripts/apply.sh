@@ -28,13 +28,14 @@ unregister() { # ID...
   drain "$@"
   for id; do
     skiff node undrain "$id"
-    skiff cluster unregister --id "$id"
+    skiff cluster unregister --id "$id" --yes
   done
 }
 
 # The controller does the same for internal topics by itself.
 replicate_topics() {
   local topics topic settings
+  await "no replica moves" has_no_moves
   topics=$(skiff topic list --json | topic_factors | awk -v factor="$REPLICATION_FACTOR" '$2 < factor && $1 != "_schemas" { print $1 }')
   for topic in $topics; do
     # The balancer would skip the topic from now on, as if an operator had chosen its brokers.
@@ -42,15 +43,16 @@ replicate_topics() {
     grep -qxF balancer.enable <<<"$settings" || skiff topic config -- "$topic" balancer.enable=true
     skiff topic move --replication-factor "$REPLICATION_FACTOR" -- "$topic"
   done
+  await "the new replicas are in sync" has_no_moves
 }
 
 # The votes come last: as long as one is missing, the next run of this hook resumes here.
 grow_from_one_node() {
   await_wanted_brokers
-  await "the first node gives new topics $REPLICATION_FACTOR replicas" has_new_default
-  await "no replica moves" has_no_moves
   replicate_topics
-  await "the new replicas are in sync" has_no_moves
+  apply_min_insync_replicas
+  await "the first node gives new topics $REPLICATION_FACTOR replicas" has_new_default
+  replicate_topics # those that were created meanwhile
   skiff quorum add "$(node_id 1)" "$(node_id 2)"
 }
 

@@ -65,11 +65,15 @@ print_table_secrets() {
   done
 }
 
+# The image may be one of release 0.3.0, which gives a topic one replica.
+replicates_by_default() { [[ $(skiff internal config-table) == *log.retention.by.arrival* ]]; }
+
 print_server_config() { # POD-INDEX
   local host=$NAME-$1.$DOMAIN roles=broker
   local listeners="CLIENT://:9092,BROKER://:9091" advertised="CLIENT://$host:9092,BROKER://$host:9091"
   (($1 >= VOTERS)) || roles+=,controller listeners+=,CONTROLLER://:9093 advertised+=,CONTROLLER://$host:9093
   [[ -z $EXTERNAL_TYPE ]] || listeners+=,EXTERNAL://:9094 advertised+=,EXTERNAL://$(external_address "$1")
+  replicates_by_default || { property default.replication.factor "$VOTERS" && property min.insync.replicas $((VOTERS > 1 ? 2 : 1)); }
   cat /etc/skiff/chart/shared.properties
   property node.id "$(node_id "$1")"
   property log.dirs "$log_dir"

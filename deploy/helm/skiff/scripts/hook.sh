@@ -149,5 +149,21 @@ apply_access() {
   skiff apply "/etc/skiff/chart/$file.json"
 }
 
-# A config file's min.insync.replicas counts only when the cluster forms.
-apply_topics() { skiff cluster config "min.insync.replicas=$MIN_INSYNC_REPLICAS" && skiff apply /etc/skiff/chart/topics.json; }
+# The cluster stores min.insync.replicas, so a new value in the nodes' files is not enough. One that has none raises it for each topic.
+apply_min_insync_replicas() {
+  local stored wanted=$MIN_INSYNC_REPLICAS
+  stored=$(skiff cluster config --json | json_values setting) || return
+  ((wanted > 0)) || grep -qxF min.insync.replicas <<<"$stored" || return 0
+  ((wanted > 0)) || wanted=$((VOTERS > 1 ? 2 : 1))
+  skiff cluster config "min.insync.replicas=$wanted"
+}
+
+apply_topics() {
+  local report option=--keep-records
+  ! $DELETE_RECORDS || option=--yes
+  apply_min_insync_replicas || return
+  report=$(skiff apply /etc/skiff/chart/topics.json "$option" 2>&1) && echo "$report" && return
+  [[ $report != *'would delete'* ]] || refuse "$report. If you want that, set deleteRecords=true for this upgrade."
+  echo "$report" >&2
+  return 1
+}

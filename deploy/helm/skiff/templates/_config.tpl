@@ -16,7 +16,11 @@
   {{- range until (min .Values.replicas 3 | int) }}
     {{- $voters = append $voters (printf "%s-%d.%s:9093" $name . $domain) }}
   {{- end }}
-  {{- $defaults := dict "default.replication.factor" (len $voters) "min.insync.replicas" (min (len $voters) 2) }}
+  {{- $defaults := dict }}
+  {{- /* Below skiff.version 10, a cluster with this value gives a topic one replica. */}}
+  {{- if eq (get (default dict .Values.config) "min.insync.replicas" | toString) "1" }}
+    {{- $_ := set $defaults "default.replication.factor" (len $voters) }}
+  {{- end }}
   {{- $fixed := dict
         "controller.quorum.bootstrap.servers" $voters
         "controller.quorum.auto.join.enable" false

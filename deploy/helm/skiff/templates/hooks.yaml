@@ -32,7 +32,7 @@ containers:
 {{- end }}
 
 {{- $settings := include "skiff.settings" . | fromJson }}
-{{- $factor := get $settings "default.replication.factor" | int }}
+{{- $factor := get $settings "default.replication.factor" | default (min .Values.replicas 3) | int }}
 {{- $highest_factor := $factor }}
 {{- range .Values.topics }}{{ $highest_factor = max $highest_factor .replicationFactor }}{{ end }}
 {{- $has_issuer := false }}
@@ -65,12 +65,13 @@ data:
     REPLICAS={{ $.Values.replicas }}
     REPLICATION_FACTOR={{ $factor }}
     HIGHEST_REPLICATION_FACTOR={{ $highest_factor }}
-    MIN_INSYNC_REPLICAS={{ get $settings "min.insync.replicas" | int }}
+    MIN_INSYNC_REPLICAS={{ get $settings "min.insync.replicas" | int }} # 0: config does not set it
     IS_TIERED={{ get $settings "remote.log.storage.system.enable" | toString | eq "true" }}
     HAS_TABLES={{ or (get $settings "iceberg.warehouse") (get $settings "iceberg.catalog.uri") | empty | not }}
     HAS_ISSUER={{ $has_issuer }}
     MAY_CREATE_SECRETS={{ include "skiff.mayCreateSecrets" $ }}
     ACCESS_CHECKSUM={{ $access_checksum }}
+    DELETE_RECORDS={{ $.Values.deleteRecords | default false }}
     DRAIN_THROTTLE={{ $.Values.drainThrottle }}
   {{- if ne $hook "test" }}
   {{- $files := dict "topics.json" (include "skiff.topicsFile" $) "access.json" (include "skiff.accessFile" $) }}

@@ -395,6 +395,21 @@ START_TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing)
 }
 END_TEST
 
+/* The timestamps of these records are in 1970. */
+START_TEST(l_arrival_an_upload_neither_ends_nor_renews_the_retention)
+{
+    begin_tiered(1, (int32_t[]){0}, 1);
+    set_topic("retention.by.arrival", "true");
+    set_topic("retention.ms", "60000");
+    produce_and_offload(5);
+    sim_run_for(f->sim, 55L * SIM_SECOND);
+    CHECK_EQ(replica_on(0).log_start, 0);
+    sim_run_for(f->sim, 10L * SIM_SECOND);
+    CHECK_EQ(replica_on(0).log_start, 5);
+    fixture_end(f);
+}
+END_TEST
+
 int main(void)
 {
     const struct test tests[] = {
@@ -411,6 +426,7 @@ int main(void)
         TEST(o_history_the_epochs_of_deleted_records_do_not_empty_a_later_leaders_log),
         TEST(o_tidy_tiering_is_turned_off_and_on_again),
         TEST(o_tidy_a_leader_that_missed_the_deletion_leaves_nothing),
+        TEST(l_arrival_an_upload_neither_ends_nor_renews_the_retention),
     };
     return check_main("tiers", tests, COUNT_OF(tests), NULL, NULL);
 }

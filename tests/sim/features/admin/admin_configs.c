@@ -180,11 +180,15 @@ void step_alter_configs(struct admin_session *session)
 void admin_replace_configs(struct admin_session *session)
 {
     struct object_change change = draw_config_change(session);
+    const bool do_files_name_min_isr = session->cluster->has_coordinator && !cluster_has(session->cluster, WITH(NO_SETTINGS));
     const struct modelled_resource resource = resource_of(change.object);
     struct alter_configs_request_configs configs[CONFIG_FIELDS + 2];
     struct alter_configs_request_resources altered = {resource.type, resource.name, configs, admin_draw_configs(session, &change, configs)};
-    if (change.object == OBJECT_ALL_BROKERS) change.refusal = KAFKA_INVALID_CONFIG; /* it would remove min.insync.replicas */
-    if (change.object >= OBJECT_FIRST_BROKER) change.is_validate_only = true;       /* it would remove what other features have set */
+    /* The request would remove min.insync.replicas, which must stay while the files name it, and after an upgrade to level 9. */
+    if (change.object == OBJECT_ALL_BROKERS && do_files_name_min_isr) change.refusal = KAFKA_INVALID_CONFIG;
+    if (change.object == OBJECT_ALL_BROKERS && cluster_has(session->cluster, WITH(UPGRADE))) change.excused = KAFKA_INVALID_CONFIG;
+    /* It would also remove what other features have set. */
+    if (change.object >= OBJECT_ALL_BROKERS) change.is_validate_only = true;
     const struct config_mistake *mistake = draw_mistake(session, &change);
     if (mistake)
         configs[altered.configs_count++] = (struct alter_configs_request_configs){slice_str(mistake->name), slice_str(mistake->value)};

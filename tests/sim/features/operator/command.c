@@ -6,6 +6,7 @@
 #include "broker/cli/command/options.h"
 #include "broker/client/client.h"
 #include "broker/client/credentials.h"
+#include "common/array.h"
 #include "common/checked.h"
 #include "common/mem.h"
 #include "common/str.h"
@@ -175,12 +176,22 @@ static void close_tool_output(void)
     tool.host.sim = NULL;
 }
 
+static bool asks_for_confirmation(const char *line)
+{
+    static const char *const COMMANDS[] = {"backup ",        "node remove ", "node replace ", "quorum remove ",
+                                           "link failover ", "link follow ", "link resync ",  "link delete "};
+    for (size_t i = 0; i < ARRAY_COUNT(COMMANDS); i++)
+        if (str_begins_with(slice_str(line), COMMANDS[i])) return true;
+    return false;
+}
+
 static int call_command(const char *line)
 {
     char *words[WORDS_MAX] = {0}, *rest = mem_strdup(line);
     int count = 0;
     while ((words[count] = strsep(&rest, " ")) != NULL) ASSERT(++count < WORDS_MAX);
-    ASSERT(count > 0);
+    ASSERT(count > 0 && count + 1 < WORDS_MAX);
+    if (asks_for_confirmation(line)) words[count++] = mem_strdup("--yes");
     if (strcmp(words[0], "backup") == 0) return command_backup(count, words);
     if (strcmp(words[0], "restore") == 0) return command_restore(count, words);
     ASSERT(count > 1);

@@ -76,7 +76,7 @@ START_TEST(relative_paths_are_told_as_absolute_ones)
     config_resolve_paths(&f->config, "/home/me");
     ck_assert_str_eq(config_text(&f->config, CONFIG_LOG_DIRS), "/home/me/data,/b,/home/me/c/,/home/me");
     ck_assert_str_eq(config_text(&f->config, CONFIG_METADATA_LOG_DIR), "/home/me/../m");
-    ck_assert_str_eq(config_text(&f->config, CONFIG_LOG_DIR), "/tmp/kafka-logs");
+    ck_assert_ptr_null(config_text(&f->config, CONFIG_LOG_DIR));
     unload(f);
 }
 END_TEST

@@ -76,7 +76,7 @@ END_TEST
 START_TEST(wrong_first_levels_are_refused)
 {
     static const char *const wrong[] = {"group.version",      "group.version=",  "x=1",
-                                        "metadata.version=0", "skiff.version=0", "skiff.version=10"};
+                                        "metadata.version=0", "skiff.version=0", "skiff.version=11"};
     char reason[SETTING_REASON_MAX];
     for (size_t i = 0; i < COUNT_OF(wrong); i++) ck_assert_msg(!feature_check_initial(slice_str(wrong[i]), reason), "%s", wrong[i]);
     ck_assert(feature_check_initial(slice_str("group.version=0,skiff.version=9"), reason));

@@ -165,7 +165,7 @@ START_TEST(a_failing_record_comes_with_fewer_and_fewer_others)
     const char *const deliveries[] = {"0-9h1", "0-9h2", "0-9h3", "0-4h4", "0-0h5"};
     for (size_t i = 0; i < COUNT_OF(deliveries); i++) {
         FETCHES(ANNA, i < 3 ? BATCH : 2 * BATCH, deliveries[i]);
-        share_window_release(&window, &rules, ANNA);
+        share_window_release(&window, &rules, ANNA, 0);
     }
     PROGRESS_IS(save(), 1, "1-4a4 5-9a3");
     FETCHES(ANNA, 20, "1-1h5");
@@ -244,7 +244,7 @@ START_TEST(s_lock_only_the_holder_ends_a_delivery)
     FETCHES(ANNA, 10, "0-9h1");
     FETCHES(BERT, 10, "10-19h1");
     REFUSED(BERT, 9, 10, ACCEPT);
-    share_window_release(&window, &rules, BERT);
+    share_window_release(&window, &rules, BERT, 0);
     PROGRESS_IS(save(), 0, "10-19a1");
     ACKS(ANNA, 0, 9, ACCEPT);
     ck_assert(!share_window_is_in_use(&window));

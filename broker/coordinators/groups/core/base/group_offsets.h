@@ -28,6 +28,7 @@ void topic_names_deinit(struct topic_names *names);
 struct group_topic {
     struct topic_name *name;  /* one reference */
     uint32_t snapshot_serial; /* of the snapshot that wrote these offsets again (group_shard.h) */
+    bool is_abandoned;        /* the last check for expiry found old offsets, and no member that subscribes to the topic */
     struct offset_rows rows;
 };
 static inline struct slice group_topic_name(const struct group_topic *topic) { return slice_make(topic->name->bytes, topic->name->size); }

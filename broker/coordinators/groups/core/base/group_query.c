@@ -1,6 +1,7 @@
 /* Answers for tools: finding groups, and ListGroups. See group_shard.h. */
 #include "broker/coordinators/groups/core/base/group_effects.h"
 
+#include "common/checked.h"
 #include "common/str.h"
 
 const struct group *group_shard_find(const struct group_shard *shard, struct slice group_id)
@@ -53,4 +54,20 @@ void group_list_entry(const struct group *group, struct list_groups_response_gro
     out->group_id = group->id;
     out->group_type = slice_str(group->type->name);
     group->type->describe(group, out);
+}
+
+bool group_offset_unused_since(const struct group *group, const struct committed_offset *offset, int64_t *since_ms)
+{
+    *since_ms = offset->commit_ms;
+    if (!group->type->unused_since(group, since_ms)) return false;
+    if (offset->is_copied) *since_ms = max_i64(*since_ms, offset->commit_ms); /* the group is in use at the source of a link */
+    return true;
+}
+
+bool group_offset_is_overdue(const struct group_shard *shard, const struct group *group, const struct group_topic *topic,
+                             const struct committed_offset *offset, int64_t wall_ms)
+{
+    int64_t since_ms = 0;
+    if (!shard->config->may_have_record || offset->expire_ms >= 0 || (group_size(group) > 0 && !topic->is_abandoned)) return false;
+    return group_offset_unused_since(group, offset, &since_ms) && since_ms <= wall_ms - shard->config->offsets_retention_ms;
 }

@@ -3,6 +3,7 @@
 
 #include "common/checked.h"
 
+#define POOL_PERCENT_SHORT 90
 #define MODEST_GROUP_PARTS 16 /* of the pool: a group with less is not the one that fills it */
 
 void timer_set(struct group_shard *shard, struct group_timer *timer, int64_t delay_ms)
@@ -57,6 +58,7 @@ static bool is_pool_used_up(const struct group_shard *shard, size_t percent)
     size_t more = request ? opaque_bytes_of(request) : 0;
     if (pool->used + (pool->partner ? pool->partner->used : 0) + more < pool->size / 2) return false;
     const struct group *group = request ? map_get(&shard->groups, request->group_id) : NULL;
+    shard->actions->wants_memory |= pool_percent_used(pool, NULL, POOL_NO_USER, more) >= POOL_PERCENT_SHORT;
     if (pool_percent_used(pool, group ? &group->accounted : NULL, request ? request->user : POOL_NO_USER, more) < percent) return false;
     shard->actions->lacks_memory = true;
     return true;

@@ -44,6 +44,9 @@ struct group_config {
     int32_t offsets_commit_timeout_ms;
     int64_t offsets_retention_ms;
     int64_t offsets_retention_check_interval_ms;
+    /* Optional. An offset stays beyond its retention while this is true. A true may be a guess; GROUP_EVENT_LOGS_KNOWN then follows. */
+    bool (*may_have_record)(void *user, const struct known_topic *topic, int32_t partition, int64_t offset);
+    void *user;
     struct pool *pool; /* the memory of the groups of all shards */
     /* For groups whose members only send heartbeats. */
     const struct group_cluster *cluster;
@@ -142,6 +145,8 @@ enum group_event_type {
 
     GROUP_EVENT_LOG_LOSS,        /* an unclean election may have shortened the log of some partition */
     GROUP_EVENT_DELETED_CHANGED, /* a deleted topic that was kept may have been brought back, or purged */
+    GROUP_EVENT_LOGS_KNOWN,      /* may_have_record() has better answers now */
+    GROUP_EVENT_EVICT,           /* the overdue offsets of the group with `group_id` expire, though their records are unread */
 };
 
 struct group_event {
@@ -152,6 +157,7 @@ struct group_event {
     int64_t producer_id; /* TXN_RECORD, MARKER */
     union {
         bool is_abort;
+        struct slice group_id;
         struct group_record record;
         struct group_request *request;
         struct {
@@ -170,6 +176,7 @@ struct group_actions {
     struct list completed; /* struct group_request */
     int64_t deadline_ms;   /* INT64_MAX: none */
     bool lacks_memory;     /* something could not grow */
+    bool wants_memory;     /* that will happen soon */
 };
 
 /* ---- questions: they change nothing, and see only groups that are committed in the log ---- */
@@ -182,6 +189,11 @@ const struct group *group_shard_next(const struct group_shard *shard, uint32_t *
 bool group_matches_filters(const struct group *group, const struct slice *states, int32_t states_count, const struct slice *types,
                            int32_t types_count);
 void group_list_entry(const struct group *group, struct list_groups_response_groups *out);
+/* From when the offset's retention counts. Returns false if it does not run now. */
+bool group_offset_unused_since(const struct group *group, const struct committed_offset *offset, int64_t *since_ms);
+/* Whether its retention is over, so that only its unread records keep it. This believes the wall clock, so it must delete nothing. */
+bool group_offset_is_overdue(const struct group_shard *shard, const struct group *group, const struct group_topic *topic,
+                             const struct committed_offset *offset, int64_t wall_ms);
 /* An estimate of the heap that the shard takes, in bytes. */
 size_t group_shard_bytes(const struct group_shard *shard);
 

@@ -27,6 +27,7 @@ skiff_topics: []
 skiff_cluster_file: ""
 skiff_passwords: {}
 skiff_prune: false
+skiff_delete_records: false
 skiff_wait_seconds: 600
 skiff_drain_throttle: ""
 skiff_purge_data: false

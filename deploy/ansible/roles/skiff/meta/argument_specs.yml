@@ -85,6 +85,9 @@ argument_specs:
       skiff_prune:
         description: Also delete what that file lacks.
         type: bool
+      skiff_delete_records:
+        description: Apply topic settings even if they delete records, as a shorter retention does.
+        type: bool
       skiff_topics:
         description: Topics to create or to change. Other topics and other settings stay as they are.
         type: list

@@ -25,7 +25,7 @@
       when: "'broker' in skiff_member.get('roles', [])"
 
     - name: Take away the vote
-      ansible.builtin.command: "{{ skiff_client }} quorum remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
+      ansible.builtin.command: "{{ skiff_client }} quorum remove --yes {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
       changed_when: true
       when: skiff_member.get('voter', false)
 
@@ -38,6 +38,6 @@
       ignore_unreachable: true
 
     - name: Remove the node
-      ansible.builtin.command: "{{ skiff_client }} node remove {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
+      ansible.builtin.command: "{{ skiff_client }} node remove --yes {{ skiff_node_id }} --bootstrap-server {{ skiff_other_brokers }}"
       changed_when: true
       when: "'broker' in skiff_member.get('roles', [])"

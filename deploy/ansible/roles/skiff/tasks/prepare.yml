@@ -17,7 +17,6 @@
 - name: Compare the program
   ansible.builtin.set_fact:
     skiff_program_differs: "{{ not skiff_found.binary or skiff_source.stat.get('checksum') != skiff_found['package' if skiff_package else 'binary'] }}"
-    skiff_config: "{{ lookup('ansible.builtin.template', 'server.properties.j2') }}"
 
 - name: Refuse an unsafe change
   ansible.builtin.fail:
@@ -63,6 +62,20 @@
   diff: false
   check_mode: false
   when: skiff_client_settings | length > 0 and (not ansible_check_mode or skiff_found.staged | length > 0)
+
+- name: Find out whether the cluster replicates by default
+  ansible.builtin.command:
+    cmd: /bin/sh
+    stdin: "{{ lookup('ansible.builtin.template', 'replicates.sh.j2') }}"
+  register: skiff_replication
+  failed_when: false
+  changed_when: false
+  check_mode: false
+
+- name: Compose the settings
+  ansible.builtin.set_fact:
+    skiff_config: "{{ lookup('ansible.builtin.template', 'server.properties.j2') }}"
+  vars: {skiff_replicates: "{{ skiff_replication.rc == 0 }}"}
 
 # A node only warns of a setting that it does not know. Here that is an error, since nobody would read the warning.
 - name: Validate the settings

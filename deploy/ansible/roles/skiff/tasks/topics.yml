@@ -3,6 +3,7 @@
 - name: Create or change the topics
   ansible.builtin.command: >-
     {{ skiff_client }} topic apply --bootstrap-server {{ skiff_bootstrap }} {{ '--dry-run' if ansible_check_mode else '' }}
+    {{ '--yes' if skiff_delete_records else '--keep-records' }}
     {{ lookup('ansible.builtin.template', 'topic-arguments.j2') | trim }}
   loop: "{{ skiff_topics }}"
   loop_control:
@@ -32,7 +33,7 @@
       ansible.builtin.command:
         cmd: >-
           {{ skiff_client }} {{ 'plan' if ansible_check_mode else 'apply --yes' }} - --json {{ '--prune' if skiff_prune else '' }}
-          --bootstrap-server {{ skiff_bootstrap }}
+          {{ '' if ansible_check_mode or skiff_delete_records else '--keep-records' }} --bootstrap-server {{ skiff_bootstrap }}
         stdin: "{{ lookup('ansible.builtin.file', skiff_cluster_file) }}"
         chdir: "{{ skiff_password_folder.path }}"
       register: skiff_applied

@@ -30,6 +30,7 @@
   ansible.builtin.file: {path: "{{ item }}", state: absent}
   loop:
     - /usr/bin/skiff
+    - /var/lib/skiff-node
     - "{{ skiff_unit_path }}"
     - "{{ skiff_drop_in_path | dirname }}"
     - "{{ skiff_stage }}"

@@ -5,6 +5,7 @@
 usual_dirs=(/var/lib/kafka/data /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs /var/lib/kafka/skiff)
 # A volume that was mounted at another depth before has its data elsewhere.
 other_dirs=(/var/lib/kafka/data/{data,kafka/data,skiff} /bitnami{,/data,/kafka,/kafka/kafka/data} /var/lib/kafka{,/data/*})
+spare_dir=/var/lib/skiff-spare # the image's second anonymous volume
 handover_dir=/mnt/handover # the nodes of a cluster share a volume there while they are adopted
 
 first_existing() { # PATH...
@@ -69,15 +70,15 @@ configure_log_dirs() {
 }
 
 # When only the image's name changes, Compose gives the new container the anonymous volume of Kafka's. Its user has not asked to keep those
-# records, so the node starts without them. It uses a folder outside the volume, because Kafka stops at a folder that it does not know.
+# records, so the node starts without them. It uses another volume, because Kafka stops at a folder that it does not know.
 # Sets `inherited_dir`.
 avoid_inherited_volume() {
   local target volume anonymous
   find_mount "$metadata_dir"
-  [[ $anonymous && ${log_dirs[*]} == "$metadata_dir" && -w ${usual_dirs[-1]%/*} ]] && has_kafka_data "$metadata_dir" || return 0
+  [[ $anonymous && ${log_dirs[*]} == "$metadata_dir" && -w $spare_dir ]] && has_kafka_data "$metadata_dir" || return 0
   inherited_dir=$metadata_dir
-  put log.dirs "${usual_dirs[-1]}"
-  ! has metadata.log.dir || put metadata.log.dir "${usual_dirs[-1]}"
+  put log.dirs "$spare_dir"
+  ! has metadata.log.dir || put metadata.log.dir "$spare_dir"
   configure_log_dirs
 }
 
@@ -141,7 +142,7 @@ check_data_of_kafka() {
   local target volume anonymous advice='give the service another volume'
   if [[ ${inherited_dir:-} ]]; then
     note "WARNING: $inherited_dir is an anonymous volume with Kafka's data, which stays unchanged." \
-      "This node starts without those records in ${log_dirs[0]}, and its own go whenever the container is replaced"
+      "This node starts without those records, in the anonymous volume ${log_dirs[0]}"
     note_adoption_steps "$inherited_dir"
   elif has_kafka_data "$metadata_dir"; then
     find_mount "$metadata_dir"
