@@ -42,4 +42,8 @@ cluster.run("topic", "config", "as-in-kafka", "retention.by.arrival=false", "--y
 check("by Kafka's rule, a record with seconds for milliseconds expires", eventually(lambda: cluster.begin("as-in-kafka") == 1))
 same("by default it stays", 0, cluster.begin("seconds"))
 cluster.stop()
+
+cluster = Cluster("upgraded", 1, {"initial.features": "skiff.version=9"}).start()
+refuses("an upgrade first says which defaults change", r"\[log.retention.by.arrival=false\].*add --yes", "cluster", "upgrade")
+cluster.stop()
 finish()
