@@ -175,36 +175,53 @@ END_TEST
 
 /* ---- G-UNREAD ---- */
 
-static void commit_offset(int64_t offset)
+static int16_t try_commit(const char *group, int64_t offset)
 {
     struct offset_commit_request_partitions partition = {.committed_offset = offset, .committed_leader_epoch = -1};
     struct offset_commit_request_topics topic = {.name = SLICE_LITERAL(TOPIC), .partitions = &partition, .partitions_count = 1};
-    struct offset_commit_request request = {.group_id = SLICE_LITERAL(GROUP),
+    struct offset_commit_request request = {.group_id = slice_str(group),
                                             .generation_id_or_member_epoch = -1,
                                             .member_id = SLICE_LITERAL(""),
                                             .retention_time_ms = -1,
                                             .topics = &topic,
                                             .topics_count = 1};
-    CHECK_EQ(((const struct offset_commit_response *)answer_to(f, API_OFFSET_COMMIT, 8, &request))->topics->partitions->error_code,
-             KAFKA_NONE);
+    return ((const struct offset_commit_response *)answer_to(f, API_OFFSET_COMMIT, 8, &request))->topics->partitions->error_code;
 }
 
-/* A node believes its clock when it has run for an hour. */
-START_TEST(g_unread_an_offset_stays_while_its_record_does_unless_a_retention_is_set)
+static void begin_with_overdue_offset(const char *settings)
 {
-    f = begin_with_group(_i ? QUICK "offsets.retention.check.interval.ms=500\noffsets.retention.minutes=10080"
-                            : QUICK "offsets.retention.check.interval.ms=500",
-                         1);
+    f = begin_with_group(settings, 1);
     set_topic("retention.ms", "-1");
     produce(5);
-    commit_offset(3);
+    CHECK_EQ(try_commit(GROUP, 3), KAFKA_NONE);
     sim_node_crash(host_of(0), SIM_CRASH_PROCESS);
     sim_node_shift_wall_clock(host_of(0), 8 * DAY_MS);
     start_node(0);
     pass_an_hour();
+}
+
+START_TEST(g_unread_an_offset_stays_while_its_record_does_unless_a_retention_is_set)
+{
+    begin_with_overdue_offset(_i ? QUICK "offsets.retention.check.interval.ms=500\noffsets.retention.minutes=10080"
+                                 : QUICK "offsets.retention.check.interval.ms=500");
     CHECK_EQ(group_offset(f, false), _i ? -1 : 3);
     fixture_delete_records(f, TOPIC, 5);
     EVENTUALLY(f, group_offset(f, false) == -1);
+    fixture_end(f);
+}
+END_TEST
+
+START_TEST(g_unread_a_full_pool_evicts_an_overdue_group)
+{
+    begin_with_overdue_offset(QUICK "offsets.retention.check.interval.ms=500");
+    CHECK_EQ(try_commit("current", 1), KAFKA_NONE);
+    pass_seconds(3);
+    CHECK_EQ(group_offset(f, false), 3);
+    struct pool *pool = env_budgets(f->nodes[0].host.env)->pools[BUDGET_GROUP_BYTES];
+    pool->size = pool->used;
+    (void)try_commit("newcomer", 1);
+    EVENTUALLY(f, group_offset(f, false) == -1);
+    CHECK(pool->used > 0); /* the current group stays */
     fixture_end(f);
 }
 END_TEST
@@ -261,6 +278,7 @@ int main(void)
         TEST_LOOP(l_arrival_a_record_stays_for_the_retention_and_no_longer, 0, DISTURBANCES),
         TEST(l_arrival_a_topic_can_choose_the_rule_of_kafka),
         TEST_LOOP(g_unread_an_offset_stays_while_its_record_does_unless_a_retention_is_set, 0, 2),
+        TEST(g_unread_a_full_pool_evicts_an_overdue_group),
         TEST(the_topics_of_coordinators_go_only_with_a_setting),
         TEST(the_package_lists_the_same_values_of_kafka),
     };
